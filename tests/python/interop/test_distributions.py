@@ -97,6 +97,136 @@ def test_values_and_gradients(name):
         check(lambda torch, d: d.icdf(torch.tensor([0.1, 0.5, 0.8], dtype=torch.float64)), name)
 
 
+def check_float32(function, *arrays):
+    """In float32, ``function(distributions, *tensors)`` and its gradients must be about as close to float64 as PyTorch's are."""
+    results = []
+    for torch, dtype in ((theirs, "float64"), (theirs, "float32"), (ours, "float32")):
+        leaves = [torch.tensor(numpy.float32(array).astype(dtype), requires_grad=True) for array in arrays]
+        try:
+            result = function(torch.distributions, *leaves)
+        except NotImplementedError:
+            assert torch is theirs
+            return
+        if result.requires_grad:
+            result.sum().backward()
+        results.append([x.detach().numpy() for x in (result, *(x * 0 if x.grad is None else x.grad for x in leaves))])
+
+    for exact, rounded, found in zip(*results, strict=True):
+        assert found.dtype == rounded.dtype and found.shape == rounded.shape
+        with numpy.errstate(invalid="ignore"):
+            tolerance = 4 * abs(rounded - exact) + 1e-4 * abs(exact) + 1e-5
+            is_good = (abs(found - exact) <= tolerance) | (found == exact) | ~numpy.isfinite(rounded)
+        assert is_good.all(), f"{found}; PyTorch has {rounded}, and in float64 {exact}"
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_float32(name):
+    ours.manual_seed(0)
+    mine, leaves = create(ours, name)
+    arrays, values = [x.tolist() for x in leaves], numpy.float32(mine.sample((4,)).numpy())
+    check_float32(lambda d, a, b: CASES[name](d, a, b).log_prob(a.new_tensor(values)), *arrays)
+    for statistic in ("mean", "variance"):
+        check_float32(lambda d, a, b, statistic=statistic: getattr(CASES[name](d, a, b), statistic), *arrays)
+    if name != "Multinomial":
+        check_float32(lambda d, a, b: CASES[name](d, a, b).entropy(), *arrays)
+
+
+PROBS, LOGITS, SCALES = [1e-30, 1e-9, 1e-7, 1e-4, 1 - 1e-6], [-80, -20, 0.5, 20, 80], [1e-9, 1e-4, 1, 1e4, 1e9]
+COUNTS, FRACTIONS = [0, 1, 5], [1e-30, 1e-9, 1e-4, 0.5, 1 - 1e-6]
+
+# Each has a function of a module and a vector, that vector, and the values at which to evaluate every distribution of the batch.
+EXTREMES = {
+    **{f"{name} by {key}": (lambda d, x, name=name, first=first, key=key: getattr(d, name)(*map(x.new_tensor, first), **{key: x}),
+                            parameters, values)
+       for name, first, values in [("Bernoulli", [], [0, 1]), ("Geometric", [], [*COUNTS, 1e9]), ("Binomial", [5], COUNTS),
+                                   ("NegativeBinomial", [3], COUNTS), ("RelaxedBernoulli", [0.1], FRACTIONS), ("Categorical", [], range(5))]
+       for key, parameters in (("probs", PROBS), ("logits", LOGITS))},
+    **{name: (lambda d, x, name=name: getattr(d, name)(x.new_tensor(0.5), x), SCALES, [1e-9, 0.4, 1e6])
+       for name in "Normal Laplace Cauchy LogNormal Gamma".split()},
+    **{name: (lambda d, x, name=name: getattr(d, name)(x), SCALES, [1e-30, 3e-9, 2, 1e6])
+       for name in "Exponential HalfNormal HalfCauchy".split()},
+    "certain success": (lambda d, x: d.Geometric(x), [1], COUNTS),
+    "Poisson": (lambda d, x: d.Poisson(x), SCALES, COUNTS),
+    "Beta": (lambda d, x: d.Beta(x, x.new_tensor(2)), [1e-9, 1e-3, 1, 100], FRACTIONS),
+    "logistic": (lambda d, x: d.TransformedDistribution(d.Normal(x, 1), d.SigmoidTransform()), LOGITS, FRACTIONS),
+    "relaxed classes": (lambda d, x: d.RelaxedOneHotCategorical(x.new_tensor(0.1), logits=x), [-20, 0], [[1e-30, 1], [1, 1e-9]]),
+}
+
+
+@pytest.mark.parametrize("name", EXTREMES)
+def test_extreme_parameters(name):
+    make, parameters, values = EXTREMES[name]
+    for value in values:
+        check_float32(lambda d, x, value=value: make(d, x).log_prob(x.new_tensor(numpy.float32(value))), parameters)
+    check_float32(lambda d, x: make(d, x).mean.detach(), parameters)
+    if not name.startswith("Geometric"):  # for small probabilities, PyTorch's is 0 even in float64
+        check_float32(lambda d, x: make(d, x).entropy().detach(), parameters)
+
+
+def test_small_probabilities_are_kept():
+    assert D.Geometric(logits=ours.tensor([-80.0, -20.0])).entropy().tolist() == pytest.approx([81, 21])
+    p, q = D.Geometric(ours.tensor(1e-9)), D.Geometric(ours.tensor(2e-9))
+    assert p.log_prob(ours.tensor(1e9)).item() == pytest.approx(numpy.log(1e-9) - 1)
+    assert p.entropy().item() == pytest.approx(1 - numpy.log(1e-9))
+    assert D.kl_divergence(p, q).item() == pytest.approx(1 - numpy.log(2), abs=1e-5)
+
+    ours.manual_seed(0)
+    q, p = (D.RelaxedBernoulli(0.1, logits=ours.tensor(logit)) for logit in (-2.0, -4.0))
+    z = q.rsample((50000,))
+    assert (q.log_prob(z) - p.log_prob(z)).mean().item() == pytest.approx(0.63, abs=0.03)
+
+
+FAMILIES = {"Bernoulli": (), "Geometric": (), "Binomial": (5,), "NegativeBinomial": (3,), "RelaxedBernoulli": (0.5,), "Categorical": (),
+            "OneHotCategorical": (), "OneHotCategoricalStraightThrough": (), "Multinomial": (4,), "RelaxedOneHotCategorical": (0.5,)}
+
+
+@pytest.mark.parametrize("given, derived", [("probs", "logits"), ("logits", "probs")])
+@pytest.mark.parametrize("name", FAMILIES)
+def test_the_other_parameter_is_derived_at_its_first_use(name, given, derived):
+    def make(x):
+        return getattr(D, name)(*FAMILIES[name], **{given: x})
+
+    edited, wanted = make(ours.tensor([0.2, 0.3, 0.5])), ours.tensor([0.6, 0.3, 0.1], requires_grad=True)
+    assert repr(edited) and edited.param_shape == (3,) and edited.support is not None and edited.expand((2, *edited.batch_shape))
+    if edited.has_enumerate_support:
+        edited.enumerate_support()
+    setattr(edited, given, wanted)
+    with ours.no_grad():
+        found = getattr(edited, derived)
+    assert found.requires_grad and found.tolist() == pytest.approx(getattr(make(wanted), derived).tolist())
+
+
+@pytest.mark.parametrize("requires_grad", [False, True])
+@pytest.mark.parametrize("mask", [
+    lambda d, masked: setattr(d, "logits", d.logits.masked_fill(masked, -1e10)),
+    lambda d, masked: d.logits.masked_fill_(masked, -numpy.inf),
+    lambda d, masked: setattr(d, "probs", d.probs.masked_fill(masked, 0) / d.probs[~masked].sum())], ids=["logits", "in place", "probs"])
+def test_masked_classes_are_not_drawn(mask, requires_grad):
+    results = []
+    for torch in (theirs, ours):
+        policy = torch.distributions.Categorical(logits=torch.tensor([0.0, 1.0, 2.0, 3.0], requires_grad=requires_grad))
+        mask(policy, torch.tensor([False, True, False, True]))
+        assert set(policy.sample((200,)).tolist()) == set(policy.expand((200,)).sample().tolist()) == {0, 2}
+        mixture = torch.distributions.MixtureSameFamily(policy, torch.distributions.Normal(torch.arange(4.0), 1))
+        results.append([*policy.probs.tolist(), policy.entropy().item(), mixture.log_prob(torch.tensor(1.0)).item()])
+    assert results[1] == pytest.approx(results[0])
+
+
+def test_the_constructor_can_apply_a_mask_again():
+    policy = D.Categorical(logits=ours.zeros(2))
+    policy.sample()
+    policy.__init__(logits=ours.tensor([0.0, -numpy.inf]))
+    assert policy.probs.tolist() == [1, 0]
+
+
+def test_unedited_logits_are_normalized_once():
+    """Other last bits would change some of the draws for a seed."""
+    ours.manual_seed(0)
+    logits = ours.randn(1000)
+    expected = logits.log_softmax(-1).exp()
+    assert D.Categorical(logits=logits).probs.equal(expected) and D.Categorical(logits=logits).expand((2,)).probs[1].equal(expected)
+
+
 @pytest.mark.parametrize("p, q", PAIRS)
 def test_divergences(p, q):
     check(lambda torch, p, q: torch.distributions.kl_divergence(p, q), p, q)

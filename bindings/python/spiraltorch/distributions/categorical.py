@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import typing
 
+from .. import _engine
 from .._core.dtypes import finfo, int64
 from .._tensor.base import Size
 from .._tensor.functions import arange, as_tensor, broadcast_shapes, eye, multinomial
@@ -12,17 +13,23 @@ from .._tensor.tensor import Tensor
 from . import constraints
 from .continuous import open_uniform
 from .distribution import Constraints, Distribution, Validate
-from .parameters import Operand, Shape, probs_to_logits
+from .parameters import Operand, Shape, known_parameter, lazy_property, probs_to_logits
 
 __all__ = ["Categorical", "Multinomial", "OneHotCategorical", "OneHotCategoricalStraightThrough", "RelaxedOneHotCategorical"]
 
 _Optional = typing.Optional[Tensor]
 
 
+def _fingerprint(x: Tensor) -> int | None:
+    """Return a number that changes when `x` is written to or replaced, or None if it has no elements to watch."""
+    return None if x.is_meta else _engine.fingerprint([x], False)
+
+
 class _Classes(Distribution):
     """A distribution with the probabilities of n classes, given by either `probs` or `logits` along the last axis."""
 
     arg_constraints: Constraints = {"probs": constraints.dependent(event_dim=1), "logits": constraints.dependent(event_dim=1)}
+    _st_normalized: int | None = None  # the fingerprint of ``logits`` as the constructor normalized them
 
     def __init__(self, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         given, name = probs if probs is not None else logits, type(self).__name__
@@ -31,30 +38,51 @@ class _Classes(Distribution):
         if not isinstance(given, Tensor) or given.ndim < 1:
             raise ValueError(f"{name}: probs or logits must be a tensor with at least one axis, for the classes")
         super().__init__(given.shape[:-1], () if isinstance(self, Categorical) else given.shape[-1:], validate_args)
+
+        vars(self).pop("probs" if probs is None else "logits", None)  # subclasses call the constructor again to apply a mask
         if probs is None:
             if self._validate_args and given.isnan().any():
                 raise ValueError("logits: has NaN")
             self.logits = given.log_softmax(-1)
-            self.probs = self.logits.exp()
+            self._st_normalized = _fingerprint(self.logits)
         else:
             if self._validate_args and not ((probs >= 0).all() and probs.any(-1).all()):
                 raise ValueError("probs: has NaN or numbers below 0, or a row of zeros")
             self.probs = probs / probs.sum(-1, keepdim=True)
-            self.logits = probs_to_logits(self.probs)
+
+    @lazy_property
+    def probs(self) -> Tensor:
+        """The probability of each class."""
+        # Normalizing twice would change the last bits, and with them some of the draws for a seed.
+        return self.logits.exp() if self._st_has_normalized_logits() else self.logits.softmax(-1)
+
+    @lazy_property
+    def logits(self) -> Tensor:
+        """The logarithm of ``probs``."""
+        return probs_to_logits(self.probs)
+
+    def _st_has_normalized_logits(self) -> bool:
+        return "logits" in vars(self) and self._st_normalized == _fingerprint(self.logits)
+
+    def _st_expanded(self, batch_shape: tuple[int, ...]) -> dict[str, typing.Any]:
+        expanded = super()._st_expanded(batch_shape)
+        if "logits" in expanded and self._st_has_normalized_logits():
+            expanded["_st_normalized"] = _fingerprint(expanded["logits"])
+        return expanded
 
     @property
     def batch_shape(self) -> Size:
         """The shape of ``probs`` without its last axis."""
-        return Size(self.probs.shape[:-1])
+        return Size(self.param_shape[:-1])
 
     @property
     def param_shape(self) -> Shape:
         """The shape of ``probs``."""
-        return self.probs.shape
+        return known_parameter(self).shape
 
     @property
     def _num_events(self) -> int:
-        return int(self.probs.shape[-1])
+        return int(self.param_shape[-1])
 
     def _st_draw_classes(self, sample_shape: Shape) -> Tensor:
         shape = self._extended_shape(sample_shape)[:len(sample_shape) + len(self.batch_shape)]
@@ -102,7 +130,7 @@ class Categorical(_Classes):
         return self._st_log_prob_of_classes(value)
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._st_enumerated(arange(self._num_events, device=self.probs.device), expand)
+        return self._st_enumerated(arange(self._num_events, device=known_parameter(self).device), expand)
 
     def entropy(self) -> Tensor:
         return self._st_entropy_of_classes()
@@ -135,7 +163,7 @@ class OneHotCategorical(_Classes):
         return self._st_log_prob_of_classes(self._st_checked(value).argmax(-1))
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._st_enumerated(eye(self._num_events).to(self.probs), expand)
+        return self._st_enumerated(eye(self._num_events).to(known_parameter(self)), expand)
 
     def entropy(self) -> Tensor:
         return self._st_entropy_of_classes()
@@ -183,7 +211,7 @@ class RelaxedOneHotCategorical(_Classes):
 
     def __init__(self, temperature: Operand, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         super().__init__(probs, logits, validate_args)
-        self.temperature = temperature if isinstance(temperature, Tensor) else self.logits.new_tensor(temperature)
+        self.temperature = temperature if isinstance(temperature, Tensor) else known_parameter(self).new_tensor(temperature)
 
     def rsample(self, sample_shape: Shape = ()) -> Tensor:
         noise = -(-open_uniform(self._extended_shape(sample_shape), self.logits).log()).log()

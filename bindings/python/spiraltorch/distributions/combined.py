@@ -98,7 +98,7 @@ class MixtureSameFamily(Distribution):
         if self._validate_args and components.support is not None and not components.support.check(value).any(-1).all():
             raise ValueError(f"value: is outside the support of all components, which is {components.support!r}")
         components._validate_args = False  # the value may be outside the support of some
-        return (components.log_prob(value) + self.mixture_distribution.logits).logsumexp(-1)
+        return (components.log_prob(value) + self.mixture_distribution.logits.log_softmax(-1)).logsumexp(-1)
 
     def cdf(self, value: Tensor) -> Tensor:
         return self._average(self.component_distribution.cdf(value.unsqueeze(self._axis)))

@@ -10,7 +10,7 @@ from .._tensor.tensor import Tensor
 from . import constraints
 from .continuous import Gamma, open_uniform
 from .distribution import Constraints, Distribution, Validate
-from .parameters import Operand, Shape, clamp_probs, draw, lazy_property, probs_to_logits, softplus
+from .parameters import Operand, Shape, draw, inside_unit_interval, known_parameter, lazy_property, probs_to_logits, softplus
 
 __all__ = ["Bernoulli", "Binomial", "Geometric", "NegativeBinomial", "Poisson", "RelaxedBernoulli"]
 
@@ -81,7 +81,7 @@ class Bernoulli(_Trials):
         return self._log_sequence(value, 1 - value)
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._st_enumerated(self.probs.new_tensor([0, 1]), expand)
+        return self._st_enumerated(known_parameter(self).new_tensor([0, 1]), expand)
 
     def entropy(self) -> Tensor:
         return -self._log_sequence(self.probs, 1 - self.probs)
@@ -96,7 +96,7 @@ class Binomial(_Trials):
 
     def __init__(self, total_count: Operand = 1, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         self._set_trials(probs, logits, validate_args, total_count=total_count)
-        self.total_count = self.total_count.to(self.probs.dtype)
+        self.total_count = self.total_count.to(known_parameter(self).dtype)
 
     @property
     def support(self) -> constraints.Constraint:
@@ -126,7 +126,7 @@ class Binomial(_Trials):
     def enumerate_support(self, expand: bool = True) -> Tensor:
         if self.total_count.min() != self.total_count.max():
             raise NotImplementedError("total_count: must be the same throughout the batch to enumerate the support")
-        return self._st_enumerated(arange(int(self.total_count.max()) + 1).to(self.probs), expand)
+        return self._st_enumerated(arange(int(self.total_count.max()) + 1).to(known_parameter(self)), expand)
 
     def entropy(self) -> Tensor:
         log_probs = self.log_prob(self.enumerate_support(False))
@@ -136,10 +136,21 @@ class Binomial(_Trials):
 class Geometric(_Trials):
     """The number of failures before the first success."""
 
+    _st_has_given_probs = False
+
     def __init__(self, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         super().__init__(probs, logits, validate_args)
+        self._st_has_given_probs = probs is not None
         if self._validate_args and probs is not None and not (self.probs > 0).all():
             raise ValueError(f"probs: Geometric requires positive numbers, but got {self.probs}")
+
+    def _log_sequence(self, successes: Tensor, failures: Tensor) -> Tensor:
+        if not self._st_has_given_probs:
+            return super()._log_sequence(successes, failures)
+
+        # Derived logits are clamped, which would lose small probabilities. The mask avoids 0 times infinity, also in the gradient.
+        probs = self.probs.where((self.probs != 1) | (failures != 0), 0)
+        return successes * self.probs.log() + failures * (-probs).log1p()
 
     @property
     def mean(self) -> Tensor:
@@ -157,7 +168,7 @@ class Geometric(_Trials):
         return (open_uniform(self._extended_shape(sample_shape), self.probs).log() / (-self.probs.data).log1p()).floor()
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return self._log_sequence(self.probs.new_ones(()), self._st_checked(value))
+        return self._log_sequence(known_parameter(self).new_ones(()), self._st_checked(value))
 
     def entropy(self) -> Tensor:
         return -self._log_sequence(self.probs, 1 - self.probs) / self.probs
@@ -172,7 +183,7 @@ class NegativeBinomial(_Trials):
 
     def __init__(self, total_count: Operand, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         self._set_trials(probs, logits, validate_args, total_count=total_count)
-        self.total_count = self.total_count.to(self.logits.dtype)
+        self.total_count = self.total_count.to(known_parameter(self).dtype)
 
     @property
     def mean(self) -> Tensor:
@@ -233,13 +244,13 @@ class RelaxedBernoulli(_Trials):
 
     def __init__(self, temperature: Operand, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         super().__init__(probs, logits, validate_args)
-        self.temperature = temperature if isinstance(temperature, Tensor) else self.logits.new_tensor(temperature)
+        self.temperature = temperature if isinstance(temperature, Tensor) else known_parameter(self).new_tensor(temperature)
 
     def rsample(self, sample_shape: Shape = ()) -> Tensor:
         noise = open_uniform(self._extended_shape(sample_shape), self.logits).logit()
-        return clamp_probs(((self.logits + noise) / self.temperature).sigmoid())
+        return inside_unit_interval(((self.logits + noise) / self.temperature).sigmoid())
 
     def log_prob(self, value: Tensor) -> Tensor:
-        value = clamp_probs(self._st_checked(value))
+        value = inside_unit_interval(self._st_checked(value))
         noise = self.temperature * value.logit() - self.logits
         return self.temperature.log() - softplus(noise) - softplus(-noise) - value.log() - (-value).log1p()

@@ -26,6 +26,9 @@ class Distribution:
     An instance is a batch of distributions with the shape ``batch_shape``, each over values with the shape ``event_shape``. Samples have
     the shape ``(*sample_shape, *batch_shape, *event_shape)``. Unless `validate_args` is False, parameters outside ``arg_constraints`` and
     values outside ``support`` raise ValueError. A statistic that a distribution does not define raises NotImplementedError.
+
+    Of `probs` and `logits`, the one that was not given is derived at its first use, and then cached. An edit of the given one before
+    that, such as masking ``logits``, therefore applies to both.
     """
 
     arg_constraints: Constraints = {}

@@ -29,6 +29,11 @@ def lazy_property(wrapped: typing.Callable[[typing.Any], _Result]) -> functools.
     return functools.cached_property(enable_grad()(wrapped))
 
 
+def known_parameter(distribution: typing.Any) -> Tensor:
+    """Return ``probs`` or ``logits`` for their shape, dtype and device, without deriving the one that the program has not used yet."""
+    return typing.cast(Tensor, distribution.probs if "probs" in vars(distribution) else distribution.logits)
+
+
 def broadcast_all(*values: Operand) -> tuple[Tensor, ...]:
     """Broadcast tensors and numbers to one shape. Numbers take the device and the floating-point type of the first tensor."""
     like = next((value for value in values if isinstance(value, Tensor)), None)
@@ -45,6 +50,12 @@ def clamp_probs(probs: Tensor) -> Tensor:
     """Move probabilities away from 0 and 1 by the dtype's epsilon, so that their logarithms and gradients are finite."""
     eps = dtypes.finfo(probs.dtype).eps
     return probs.clamp(eps, 1 - eps)
+
+
+def inside_unit_interval(y: Tensor) -> Tensor:
+    """Move numbers away from 0 and 1. Unlike ``clamp_probs``, this keeps small ones, down to the dtype's smallest normal number."""
+    limits = dtypes.finfo(y.dtype)
+    return y.clamp(limits.tiny, 1 - limits.eps)
 
 
 def logits_to_probs(logits: Tensor, is_binary: bool = False) -> Tensor:
