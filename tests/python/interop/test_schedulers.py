@@ -98,3 +98,33 @@ def test_weight_averaging(options):
         return [*averaged.eval()(batches[0]).flatten().tolist(), int(averaged.n_averaged), averaged.module.momentum]
 
     assert average(ours) == pytest.approx(average(theirs), abs=1e-5)
+
+
+def test_update_bn_averages_all_calls_of_batch_norms_only():
+    def statistics(torch):
+        nn = torch.nn
+        shared, frozen, instance = nn.BatchNorm1d(2), nn.BatchNorm1d(2), nn.InstanceNorm1d(2, track_running_stats=True)
+        frozen.running_mean += 3
+        frozen.track_running_stats = False
+        foreign = nn.Identity()  # like torchvision's FrozenBatchNorm2d
+        foreign.register_buffer("running_mean", torch.ones(2))
+        shared.running_var *= float("nan")
+        model = nn.Sequential(shared, nn.Tanh().eval(), shared, frozen, foreign, instance, nn.LazyBatchNorm1d())
+        model[-1](torch.arange(8.0).reshape(4, 2))
+
+        torch.optim.swa_utils.update_bn([torch.arange(24.0).reshape(3, 2, 4)**power for power in (1, 0.5, 1.5)], model)
+        buffers = [number for name, x in model.named_buffers() if name != "5.num_batches_tracked" for number in x.flatten().tolist()]
+        return [*buffers, shared.momentum, *(float(module.training) for module in model.modules())]
+
+    assert statistics(ours) == pytest.approx(statistics(theirs), rel=1e-5, abs=1e-6)
+
+
+def test_update_bn_keeps_a_batch_norm_that_stays_in_evaluation_mode():
+    class Frozen(ours.nn.BatchNorm1d):
+        def train(self, mode=True):
+            return super().train(False)
+
+    model = ours.nn.Sequential(Frozen(1, eps=0), ours.nn.LazyBatchNorm1d()).eval()
+    model[0].running_mean.fill_(3)
+    ours.optim.swa_utils.update_bn([ours.tensor([[4.0], [6.0]])], model)
+    assert [norm.running_mean.item() for norm in model] == [3, 2] and not model[1].training

@@ -11,6 +11,8 @@ from .._core.grad_mode import no_grad
 from .._tensor.functions import tensor
 from .._tensor.tensor import Tensor
 from ..nn.module import Module
+from ..nn.normalization import _BatchNorm
+from ..nn.parameter import is_lazy
 from ._arguments import per_group, require
 from .lr_scheduler import LRScheduler
 from .optimizer import Optimizer
@@ -85,26 +87,46 @@ class AveragedModel(Module):
         count.add_(1)
 
 
+def _updates_statistics(norm: _BatchNorm) -> bool:
+    return norm.training and norm.track_running_stats and norm.running_mean is not None and norm.num_batches_tracked is not None
+
+
 @no_grad()
 def update_bn(loader: typing.Iterable[typing.Any], model: Module, device: DeviceLike = None) -> None:
-    """Recompute the batch norm statistics of `model` in one pass over `loader`. Of a list or tuple, the first item is the input."""
-    norms: list[typing.Any] = [module for module in model.modules() if getattr(module, "running_mean", None) is not None]
-    if not norms:
+    """Recompute the batch norm statistics of `model` in one pass over `loader`. Of a list or tuple, the first item is the input.
+
+    Each batch norm gets the average over all its calls. A frozen one keeps its statistics: one that does not track them, or that
+    ``model.train()`` leaves in evaluation mode. Afterward, every module is in the mode that it had before.
+    """
+    momentums = {module: module.momentum for module in model.modules() if isinstance(module, _BatchNorm)}
+    if not momentums:
         return
-    momentums, was_training = [norm.momentum for norm in norms], model.training
+
+    modes = [(module, module.training) for module in model.modules()]
     model.train()
     try:
-        for norm in norms:
-            norm.num_batches_tracked.zero_()
-        for count, batch in enumerate(loader, 1):
-            for norm in norms:
-                norm.momentum = 1 / count
+        for norm in filter(_updates_statistics, momentums):
+            norm.momentum = None  # the cumulative average
+            if not is_lazy(norm.running_mean):
+                norm.reset_running_stats()
+        for batch in loader:
             x = batch[0] if isinstance(batch, (list, tuple)) else batch
             model(x if device is None else x.to(device))
     finally:
-        for norm, momentum in zip(norms, momentums, strict=True):
+        for norm, momentum in momentums.items():
             norm.momentum = momentum
-        model.train(was_training)
+        _restore_modes(modes)
+
+
+def _restore_modes(modes: list[tuple[Module, bool]]) -> None:
+    """Call ``train``, which modules may override, from the root down."""
+    for module, was_training in modes:
+        if module.training != was_training:
+            module.train(was_training)
+
+    # A second parent may have switched a shared module again.
+    for module, was_training in modes:
+        module.training = was_training
 
 
 class SWALR(LRScheduler):
