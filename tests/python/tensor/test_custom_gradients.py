@@ -287,3 +287,18 @@ def test_checkpointing_detects_another_computation():
         x[0] = 4
     with pytest.raises(RuntimeError, match="modified by an inplace"):
         y.backward()
+
+
+@pytest.mark.parametrize("dtype", [st.float32, st.float16, st.int64, st.bool])
+def test_backward_converts_its_argument(dtype):
+    x = variable([1.0, 2.0])
+    (3 * x).backward(st.tensor([0, 1]).to(dtype))
+    assert x.grad.tolist() == [0, 3]
+
+
+def test_a_converted_argument_of_backward_is_differentiable():
+    x, seed = variable([1.0, 2.0]), st.ones(2, requires_grad=True)
+    y = x * x
+    with st.no_grad():
+        y.backward(seed, create_graph=True)
+    assert grad(x.grad.sum(), seed)[0].tolist() == [2, 4]

@@ -8,6 +8,7 @@ import weakref
 
 from .._core import placement
 from .._core.errors import ArgumentError
+from .._core.grad_mode import enable_grad
 from .._engine import Value
 from . import hooks
 from .backward import backward, joined
@@ -122,12 +123,16 @@ class GradMethods(TensorMethods):
                  create_graph: bool = False, inputs: typing.Any = None) -> None:
         """Run the backward pass, and accumulate gradients in ``grad`` of every leaf that this tensor depends on.
 
-        `gradient` is the gradient with respect to this tensor. It can be omitted if the tensor has one element. `inputs` restricts the
-        leaves that receive a gradient.
+        `gradient` is the gradient with respect to this tensor. It is converted to this tensor's dtype, and can be omitted if the tensor
+        has one element. `inputs` restricts the leaves that receive a gradient.
 
         The computation graph is freed afterward, unless `retain_graph` or `create_graph` is True. `create_graph` also makes the gradients
         differentiable.
         """
+        if isinstance(gradient, GradMethods) and gradient._kind != self._kind and self.requires_grad:
+            with enable_grad():  # create_graph also differentiates the argument
+                gradient = gradient.to(self.dtype)
+
         if inputs is not None:
             backward(self, gradient, retain_graph, create_graph, inputs)
         elif not self.requires_grad:
