@@ -48,6 +48,12 @@ ST_API st_value *st_value_callback_output(st_value *node, int32_t number, st_val
 ST_API st_status st_value_differentiate_since(st_value *value, const st_value *start, int32_t propagates,
                                               st_status (*visit)(void *user, st_value *source, st_value *gradient), void *user);
 
+/*
+ * Whether st_value_differentiate_since has listed sources through this value, with `propagates` 0. Once a callback node stands for that
+ * part of the graph, gradients bypass the value. Returns 0 for NULL.
+ */
+ST_API int32_t st_value_is_checkpointed(const st_value *value);
+
 /* Observes or replaces the gradient of a value. */
 typedef struct st_hook {
     uint32_t struct_size;

@@ -46,6 +46,19 @@ ST_API void st_tape_set_views(st_tape *tape, int32_t views);
 ST_API void st_tape_set_retaining(st_tape *tape, int32_t retaining);
 
 /*
+ * The recorded gradient of a piecewise linear operation, such as ReLU or max pooling, has the derivative 0 with respect to the operation's
+ * input. If `follows` is 1, a value that a backward pass reaches only in this way gets a gradient of zeros, as in PyTorch. If it is 0 (the
+ * default), it gets none. On a shared tape, the setting belongs to the calling thread.
+ */
+ST_API void st_tape_set_zero_derivatives(st_tape *tape, int32_t follows);
+
+/*
+ * Returns a view of x, as the input of a piecewise linear function that is composed of masks or indices. That function then has such a zero
+ * derivative too. Errors are stored on the tape.
+ */
+ST_API st_value *st_value_piecewise_linear(st_value *x);
+
+/*
  * Makes a tape's operations and optimizers run on the threads of another context, which must live until it is replaced; NULL restores the
  * tape's own. So the number of threads can change while values exist. On a shared tape, the setting belongs to the calling thread.
  * Returns the previous setting.

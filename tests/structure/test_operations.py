@@ -14,7 +14,7 @@ NO_OPERATIONS = {"st_value_hold", "st_value_release", "st_value_backward", "st_v
                  "st_value_map_into", "st_value_put_into", "st_value_nonzero", "st_value_searchsorted",
                  "st_value_differentiate_since", "st_value_add_gradient", "st_value_device", "st_value_data", "st_value_set_data",
                  "st_value_assign_gradient", "st_value_fingerprint", "st_value_upload", "st_value_cache_tokens",
-                 "st_value_quantile_indices", "st_value_quantile_between"}
+                 "st_value_quantile_indices", "st_value_quantile_between", "st_value_is_checkpointed"}
 
 
 def operations():

@@ -94,7 +94,8 @@ static st_status backward(st_value *value, const void *seed) {
     if (status != ST_OK) return status;
     if (!tape->options.any && !st_make_dense(value)) return st_tape_status(tape);
     if (!tape->options.any && !st_elements_are_finite(value, st_count_of(value), value->tensor.elements)) return blame_value(tape);
-    st_pass pass = {.root = value, .seed = seed, .retains = st_call_of(tape)->mode.retains};
+    const st_call_mode *mode = &st_call_of(tape)->mode;
+    st_pass pass = {.root = value, .seed = seed, .retains = mode->retains, .follows_zeros = mode->follows_zeros};
     status = st_pass_run(&pass);
     const int is_faulty = status == ST_OK && !tape->options.any && !tape->options.held && clear_parameters(&pass, 0);
     st_pass_free(&pass);
@@ -133,7 +134,8 @@ st_status st_value_backward_recorded(st_value *value, st_value *by) {
     const st_status status = check_start(value, by);
     if (status != ST_OK) return status;
     if (!value->tape->options.held) return st_fail(ST_E_ARGUMENT, "value is not on a tape with the option `held`");
-    return run(&(st_pass){.root = value, .recorded_seed = by, .records = 1, .retains = 1});
+    const st_call_mode *mode = &st_call_of(value->tape)->mode;
+    return run(&(st_pass){.root = value, .recorded_seed = by, .records = 1, .retains = 1, .follows_zeros = mode->follows_zeros});
 }
 
 st_status st_value_add_gradient(st_value *value, st_value *gradient) {
@@ -161,11 +163,14 @@ st_status st_value_differentiate_since(st_value *value, const st_value *start, i
     return run(&(st_pass){.root = value,
                           .records = mode->recording,
                           .retains = mode->recording || mode->retains,
+                          .follows_zeros = mode->follows_zeros,
                           .since = start->number,
                           .is_unseeded = !propagates,
                           .visit = visit,
                           .user = user});
 }
+
+int32_t st_value_is_checkpointed(const st_value *value) { return value != NULL && value->is_checkpointed; }
 
 st_status st_value_differentiate(st_value *value, st_value *by, int32_t count, st_value *const *inputs, st_value **gradients) {
     ST_PLAIN_FLOATS;
@@ -180,6 +185,7 @@ st_status st_value_differentiate(st_value *value, st_value *by, int32_t count, s
                     .recorded_seed = by,
                     .records = mode->recording,
                     .retains = mode->recording || mode->retains,
+                    .follows_zeros = mode->follows_zeros,
                     .input_count = count,
                     .inputs = inputs,
                     .gradients = gradients};

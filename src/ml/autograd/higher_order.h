@@ -61,6 +61,14 @@ st_value *st_dropped(st_tape *tape, st_value *x, struct st_dropout_params dropou
 void st_drop_elements(const st_tape *tape, const struct st_dropout_params *dropout, uint64_t position, size_t count, const void *from,
                       void *to, int add);
 
+/* ---- derivatives that are 0, in zero_derivatives.c ---- */
+
+/* Returns a view of a gradient that also depends on `source`, with the derivative 0. NULL and the error value are returned as they are. */
+st_value *st_link_by_zero(st_value *gradient, st_value *source);
+
+/* Whether an input of a value is the `source` of st_link_by_zero. */
+int st_is_zero_link(const st_value *value, int32_t input);
+
 /* ---- rules ---------------------------------------------------------------------------------------------------------------- */
 
 typedef st_value *st_rule(st_value *y, st_value *dy, int32_t input);

@@ -43,6 +43,11 @@ static term derivative(int32_t op, int32_t input, const term terms[ST_KERNEL_OPE
     }
 }
 
+/* The activations whose gradient depends on `a` only through comparisons. */
+static int is_piecewise_linear(int32_t op) {
+    return op == ST_MAP_RELU || op == ST_MAP_THRESHOLD || op == ST_MAP_LEAKY_RELU || op == ST_MAP_HARDTANH || op == ST_MAP_HARDSIGMOID;
+}
+
 st_value *st_map_rule(st_value *y, st_value *dy, int32_t input) {
     const int32_t op = y->params.map.op;
     const st_dtype common = y->params.map.common;
@@ -60,5 +65,8 @@ st_value *st_map_rule(st_value *y, st_value *dy, int32_t input) {
     terms[ST_OPERAND_Y].operand.value = y;
     terms[ST_OPERAND_G].operand.value = st_conjugate(dy);
     st_value *gradient = derivative(op, input, terms).operand.value; /* NULL for the constant 0 */
-    return gradient == NULL ? NULL : st_as_dtype(st_conjugate(gradient), y->inputs[input]->tensor.dtype);
+    if (gradient == NULL) return NULL;
+
+    gradient = st_as_dtype(st_conjugate(gradient), y->inputs[input]->tensor.dtype);
+    return input == 0 && is_piecewise_linear(op) ? st_link_by_zero(gradient, y) : gradient;
 }

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "autograd/higher_order.h"
+
 enum {
     FIRST_CAPACITY = 32,  /* nodes in the first allocation; the capacity then doubles */
     MOST_NODES = 1 << 30, /* keeps node numbers within 32 bits */
@@ -86,13 +88,22 @@ void st_pass_free(st_pass *pass) { st_tape_free(pass->tape, pass->nodes); }
 
 static int is_newer(const st_pass *pass, uint32_t a, uint32_t b) { return pass->nodes[a].value->number > pass->nodes[b].value->number; }
 
-/* Adds a node for a value to the table and the heap, unless it has one. `ordered` is the number of nodes that have left the heap. */
-static void reach(st_pass *pass, size_t ordered, st_value *value) {
-    if (node_of(pass, value) != NULL || ((pass->nodes == NULL || pass->count == pass->capacity) && !grow(pass))) return;
+/*
+ * Adds a node for a value to the table and the heap, unless it has one. `ordered` is the number of nodes that have left the heap.
+ * `is_zero` says whether this path from the root has a zero derivative.
+ */
+static void reach(st_pass *pass, size_t ordered, st_value *value, int is_zero) {
+    st_node *known = node_of(pass, value);
+    if (known != NULL) {
+        if (!is_zero) known->is_zero = 0;
+        return;
+    }
+    if ((pass->nodes == NULL || pass->count == pass->capacity) && !grow(pass)) return;
 
     const uint32_t added = (uint32_t)pass->count;
     const int is_parameter = value->tape == NULL;
     pass->nodes[added] = (st_node){.value = value, .tape = is_parameter ? pass->tape : value->tape, .is_parameter = (int8_t)is_parameter};
+    pass->nodes[added].is_zero = (int8_t)is_zero;
     *slot_of(pass, value) = added + 1;
     st_value_retain(value);
 
@@ -129,22 +140,28 @@ static void find_reached(st_pass *pass) {
     for (int32_t i = 0; i < pass->input_count; i++)
         if (pass->inputs[i] != NULL && pass->inputs[i]->number < oldest) oldest = pass->inputs[i]->number;
 
-    reach(pass, 0, pass->root);
+    reach(pass, 0, pass->root, 0);
     for (size_t ordered = 0; ordered < pass->count;) {
         const uint32_t next = pop_newest(pass, pass->count - ordered);
         st_value *value = pass->nodes[next].value;
         pass->order[ordered++] = next;
         if (!value->has_history || value->number <= oldest || value->number < pass->since) continue;
 
-        /* The pin fails if an earlier backward pass has freed the value's record. */
+        /* All paths to the value are known by now, because they run through newer values. */
+        const int is_zero = pass->nodes[next].is_zero != 0;
+
+        /* The pin fails if an earlier backward pass has freed the value's record. A gradient of 0 does not need that record. */
         if (!st_value_pin(value)) {
-            if (!st_pass_accumulates(pass)) st_pass_report_spent(value);
+            if (!st_pass_accumulates(pass) && !is_zero) st_pass_report_spent(value);
             continue;
         }
 
         pass->nodes[next].is_pinned = 1;
-        for (int32_t i = 0; i < value->input_count; i++)
-            if (st_tracks(value, i) && value->inputs[i]->number >= oldest) reach(pass, ordered, value->inputs[i]);
+        for (int32_t i = 0; i < value->input_count; i++) {
+            const int is_link = st_is_zero_link(value, i);
+            if (!st_tracks(value, i) || value->inputs[i]->number < oldest || (is_link && !pass->follows_zeros)) continue;
+            reach(pass, ordered, value->inputs[i], is_zero || is_link);
+        }
     }
 }
 
@@ -170,9 +187,15 @@ static void find_needed(st_pass *pass) {
         /* Otherwise a node is needed only if it is one of the pass's inputs, or leads to one. */
         if (value->number < pass->since) node->is_input = 1;
         for (int32_t j = 0; node->is_pinned && j < value->input_count && !node->is_passed; j++)
-            node->is_passed = (int8_t)(st_tracks(value, j) && st_pass_find(pass, value->inputs[j]) != NULL);
+            node->is_passed = (int8_t)(st_tracks(value, j) && !st_is_zero_link(value, j) && st_pass_find(pass, value->inputs[j]) != NULL);
         node->is_needed = (int8_t)(node->is_input || node->is_passed);
     }
+}
+
+/* Marks the values between a checkpoint's sources and its root, which the caller is about to bypass. */
+static void mark_checkpointed(const st_pass *pass) {
+    for (size_t i = 0; i < pass->count; i++)
+        if (pass->nodes[i].value->number >= pass->since) pass->nodes[i].value->is_checkpointed = 1;
 }
 
 /* ---- running ---------------------------------------------------------------------------------------------------------- */
@@ -204,6 +227,7 @@ st_status st_pass_run(st_pass *pass) {
 
     find_reached(pass);
     find_needed(pass);
+    if (!st_pass_failed(pass) && pass->nodes[0].is_needed && pass->is_unseeded) mark_checkpointed(pass);
 
     /* Node 0 is the root. After a failure, the remaining nodes are not visited, but must still be released. */
     if (!st_pass_failed(pass) && pass->nodes[0].is_needed && !pass->is_unseeded) st_pass_seed(pass, &pass->nodes[0]);

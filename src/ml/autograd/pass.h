@@ -31,6 +31,7 @@ struct st_node {
     int8_t is_passed;    /* its gradient goes on to other nodes */
     int8_t is_direct;    /* a leaf into whose own gradient the kernels accumulate */
     int8_t is_needed;    /* the pass computes its gradient */
+    int8_t is_zero;      /* the root depends on it only through zero derivatives (zero_derivatives.c) */
     int8_t is_hidden;    /* the operation that is being visited does not track it */
 };
 
@@ -41,6 +42,7 @@ struct st_pass {
     st_value *recorded_seed; /* the same in a recorded pass */
     int records;             /* record the backward pass itself, for higher-order gradients */
     int retains;             /* keep the graph for another backward pass */
+    int follows_zeros;       /* also reach the values behind zero derivatives */
     int blames;              /* stop at the first operation that gives a non-finite gradient, and name it in `blamed` */
     int32_t input_count;     /* 0: accumulate into all leaves, unless `since` is set */
     st_value *const *inputs;

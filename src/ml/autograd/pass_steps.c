@@ -313,6 +313,16 @@ static void propagate(st_pass *pass, st_node *node) {
 
 /* ---- delivering gradients --------------------------------------------------------------------------------------------- */
 
+/* Returns a reference to zeros for an input that got no gradient. Those behind a zero derivative can be differentiated again. */
+static st_value *zero_gradient(const st_pass *pass, const st_node *node) {
+    st_value *zeros = reference_to(st_zeros_like(node->tape, node->value));
+    if (zeros == NULL || !pass->records || !node->is_zero) return zeros;
+
+    st_value *linked = reference_to(st_link_by_zero(zeros, pass->root));
+    st_value_drop(zeros);
+    return linked;
+}
+
 /* Makes a node's gradient the result for each input that names it. Each result is a value of its own. */
 static void deliver_to_inputs(st_pass *pass, st_node *node) {
     st_value *gradient = st_node_take(node);
@@ -320,7 +330,7 @@ static void deliver_to_inputs(st_pass *pass, st_node *node) {
     for (int32_t i = 0; i < pass->input_count; i++) {
         if (pass->inputs[i] != node->value) continue;
         if (gradient == NULL)
-            pass->gradients[i] = reference_to(st_zeros_like(node->tape, node->value));
+            pass->gradients[i] = zero_gradient(pass, node);
         else if (pass->records || is_used)
             pass->gradients[i] = reference_to(pass->records ? st_shaped_like(gradient, node->value) : sum_of(gradient, NULL));
         else
@@ -346,6 +356,13 @@ static void add_unrecorded(st_node *node, st_value *gradient) {
     ST_LOCK_VALUE(node->value);
     if (gradient != NULL && st_gradient_refresh(node->value) == ST_OK) add_to_buffer(node, gradient, 1);
     st_gradient_publish(node->value);
+}
+
+/* Gives a gradient of zeros to a leaf that lies only behind zero derivatives. */
+static void receive_zeros(st_pass *pass, st_node *node) {
+    const scopes opened = open_scopes(pass);
+    st_node_receive(pass, node, st_zeros_like(node->tape, node->value), 1);
+    close_scopes(&opened);
 }
 
 static void deliver_to_leaf(st_pass *pass, st_node *node) {
@@ -376,6 +393,8 @@ static void pass_through_empty(const st_pass *pass, const st_node *node) {
 
 int st_pass_visit(st_pass *pass, st_node *node) {
     st_value *value = node->value;
+    if (node->is_zero && st_pass_accumulates(pass) && !value->has_history && st_count_of(value) > 0) receive_zeros(pass, node);
+
     const int has_gradient = node->buffer != NULL || node->gradient != NULL || node->parts != NULL;
     if (value->number < pass->since) {
         st_pass_visit_source(pass, node);

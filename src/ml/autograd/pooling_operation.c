@@ -117,7 +117,7 @@ static st_value *max_pool2d_rule(st_value *y, st_value *dy, int32_t input) {
                                  : i / (p.out_height * p.out_width) * p.height * p.width + (size_t)((const int32_t *)p.places)[i];
         st_integers_of(places)[i] = (int64_t)place;
     }
-    return st_scatter_add(dy, places, y->inputs[input]);
+    return st_link_by_zero(st_scatter_add(dy, places, y->inputs[input]), y);
 }
 
 static const st_operation max_pool2d_operation = {.name = "max_pool2d", .back = back_max_pool2d, .rule = max_pool2d_rule};

@@ -117,6 +117,10 @@ void st_tape_set_retaining(st_tape *tape, int32_t retaining) {
     if (tape != NULL) st_call_of(tape)->mode.retains = retaining;
 }
 
+void st_tape_set_zero_derivatives(st_tape *tape, int32_t follows) {
+    if (tape != NULL) st_call_of(tape)->mode.follows_zeros = follows;
+}
+
 void st_tape_set_views(st_tape *tape, int32_t views) {
     if (tape != NULL) tape->graph->views = views;
 }

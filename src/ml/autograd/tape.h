@@ -101,8 +101,9 @@ struct st_value {
     int8_t keeps_weight; /* the record counts among the `keepers` of input 1 */
     int8_t was_variable;
     int8_t wants_gradient;
-    int8_t has_history; /* the result of a recorded operation that requires a gradient */
-    void *kept;         /* data saved for the backward pass, in the tape's memory */
+    int8_t has_history;     /* the result of a recorded operation that requires a gradient */
+    int8_t is_checkpointed; /* see st_value_is_checkpointed */
+    void *kept;             /* data saved for the backward pass, in the tape's memory */
     st_operation_params params;
 
     /* The elements (storage.h). */
@@ -140,9 +141,10 @@ struct st_value {
 /* The part of a call's state that a backward pass or a callback changes temporarily. */
 typedef struct st_call_mode {
     int32_t recording, training;
-    int32_t retains;  /* keep the graph after a backward pass */
-    int32_t collects; /* new values are temporaries of a rule */
-    st_pass *pass;    /* the running backward pass, or NULL */
+    int32_t retains;       /* keep the graph after a backward pass */
+    int32_t follows_zeros; /* see st_tape_set_zero_derivatives */
+    int32_t collects;      /* new values are temporaries of a rule */
+    st_pass *pass;         /* the running backward pass, or NULL */
 } st_call_mode;
 
 typedef struct st_call {

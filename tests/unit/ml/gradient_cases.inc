@@ -33,6 +33,7 @@ static st_value *root(st_tape *t, st_value **x) { return (void)t, st_value_sqrt(
 static st_value *hyperbolic(st_tape *t, st_value **x) { return (void)t, st_value_tanh(x[0]); }
 static st_value *logistic(st_tape *t, st_value **x) { return (void)t, st_value_sigmoid(x[0]); }
 static st_value *rectified(st_tape *t, st_value **x) { return (void)t, st_value_relu(x[0]); }
+static st_value *marked(st_tape *t, st_value **x) { return (void)t, st_value_tanh(st_value_piecewise_linear(x[0])); }
 static st_value *gelu_tanh(st_tape *t, st_value **x) { return (void)t, st_value_gelu_tanh(x[0]); }
 static st_value *gelu(st_tape *t, st_value **x) { return (void)t, st_value_gelu(x[0]); }
 static st_value *silu(st_tape *t, st_value **x) { return (void)t, st_value_silu(x[0]); }
@@ -302,6 +303,7 @@ static const operation operations[] = {
     {"tanh", hyperbolic, {{1, 70}}, 1, 0},
     {"sigmoid", logistic, {{1, 70}}, 1, 0},
     {"relu", rectified, {{1, 70}}, 1, 0},
+    {"piecewise_linear", marked, {{1, 70}}, 1, 0},
     {"gelu", gelu, {{1, 70}}, 1, 0},
     {"gelu_tanh", gelu_tanh, {{1, 70}}, 1, 0},
     {"silu", silu, {{1, 70}}, 1, 0},

@@ -298,6 +298,29 @@ static void test_data_and_gradients_bypass_autograd(void **state) {
     end(tape, 13, (st_value *[]){x, counted, flat, even, data, data, squares, loss, wide, heir, heir, gradient, narrow});
 }
 
+static void test_zero_derivatives_are_followed_on_request(void **state) {
+    (void)state;
+    st_tape *tape;
+    st_value *slope, *curvature;
+    assert_int_equal(st_tape_create_shared(NULL, &tape), ST_OK);
+    st_value *x = count_up(tape, 1, (int64_t[]){2}), *y = st_value_relu(x), *loss = st_value_sum(y, ST_ALL_AXES);
+    assert_int_equal(st_value_differentiate(loss, NULL, 1, &x, &slope), ST_OK);
+    assert_memory_equal(read_floats(slope), ((float[]){0, 1}), 2 * sizeof(float));
+
+    st_value *total = st_value_sum(slope, ST_ALL_AXES);
+    assert_int_equal(st_value_differentiate(total, NULL, 1, &x, &curvature), ST_OK);
+    assert_null(curvature);
+
+    st_tape_set_zero_derivatives(tape, 1);
+    assert_int_equal(st_value_differentiate(total, NULL, 1, &x, &curvature), ST_OK);
+    assert_memory_equal(read_floats(curvature), ((float[]){0, 0}), 2 * sizeof(float));
+    st_tape_set_zero_derivatives(tape, 0);
+
+    assert_false(st_value_is_checkpointed(y));
+    assert_false(st_value_is_checkpointed(NULL));
+    end(tape, 6, (st_value *[]){x, y, loss, slope, total, curvature});
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_views_are_what_copies_are),
@@ -308,6 +331,7 @@ int main(void) {
         cmocka_unit_test(test_a_way_over_two_tapes),
         cmocka_unit_test(test_a_variable_gets_other_elements),
         cmocka_unit_test(test_data_and_gradients_bypass_autograd),
+        cmocka_unit_test(test_zero_derivatives_are_followed_on_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

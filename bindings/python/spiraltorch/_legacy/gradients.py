@@ -115,6 +115,7 @@ def _st_set_reshaped_data(self: Tensor, source: Tensor) -> None:
     GradMethods._rebindings += self._set_elements(source)
 
 
+replace(GradMethods, "_st_gives_zeros", False)  # an optimizer would apply weight decay and momentum to zeros, but skips None
 replace(Tensor, "grad", property(_get_grad, _set_grad, doc=_GRAD.__doc__))
 replace(Tensor, "_grad", vars(Tensor)["grad"])
 replace(Tensor, "data", property(_get_data, _set_data, doc=_DATA.__doc__))

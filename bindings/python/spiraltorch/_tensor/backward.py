@@ -95,7 +95,8 @@ def grad(outputs: _Tensors, inputs: _Tensors, grad_outputs: _Gradients = None, r
         if not each.requires_grad:
             raise RuntimeError(f"One of the differentiated Tensors does not require grad: input {number}; call requires_grad_() first")
     whole, seed = _start(outputs, grad_outputs, "grad_outputs")
-    found = whole._differentiate(seed, wanted, create_graph, bool(retain_graph))
+    gives_zeros = whole._st_gives_zeros or not (allow_unused or materialize_grads)  # in either mode, zeros are better than an error
+    found = whole._differentiate(seed, wanted, create_graph, bool(retain_graph), gives_zeros)
     unused = [number for number, each in enumerate(found) if each is None]
     if unused and not allow_unused and not materialize_grads:
         raise RuntimeError(f"input {unused[0]} appears to not have been used in the graph; allow_unused=True gives None for it")

@@ -49,6 +49,7 @@ class GradMethods(TensorMethods):
     _rebindings = 0  # how often ``x.data = y`` has given any leaf a new value in the engine; optimizers then reopen their kernels
     _st_retaining: hooks.Hooks | None = None  # after retain_grad(): the hooks that store the gradient in _st_retained
     _st_retained: Tensor | None = None
+    _st_gives_zeros = True  # whether a tensor behind a zero derivative, as that of a ReLU's gradient, gets zeros instead of None
     _st_grad_version = 0  # for _legacy: how often ``grad`` has been assigned
     _st_origin: Origin | None = None  # for _legacy: set in a copy of a gradient
 
@@ -139,14 +140,15 @@ class GradMethods(TensorMethods):
             raise ArgumentError("this tensor does not require a gradient: none of its inputs does, or it was computed under no_grad()")
         elif create_graph:
             GradMethods._has_grad_graphs = True
-            hooks.run_pass(self._backward_recorded, gradient)
+            hooks.run_pass(self._backward_recorded, gradient, self._st_gives_zeros)
         elif gradient is None or not _is_resident_seed(gradient, self):
-            hooks.run_pass(self._backward, gradient, bool(retain_graph))
+            hooks.run_pass(self._backward, gradient, bool(retain_graph), self._st_gives_zeros)
         elif self._kind in placement.HOST_DTYPES:
-            hooks.run_pass(self._backward, placement.downloaded(f"backward of {self._kind}", gradient.data), bool(retain_graph))
+            seed = placement.downloaded(f"backward of {self._kind}", gradient.data)
+            hooks.run_pass(self._backward, seed, bool(retain_graph), self._st_gives_zeros)
         else:
             root = joined((self,), (gradient.data.reshape(self._shape),))  # _backward would download its argument
-            hooks.run_pass(root._backward, None, bool(retain_graph))
+            hooks.run_pass(root._backward, None, bool(retain_graph), self._st_gives_zeros)
 
     def _accumulate(self: Tensor, gradient: Tensor) -> None:
         """Add to ``grad`` a gradient that has already passed through the hooks."""

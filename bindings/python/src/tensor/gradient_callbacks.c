@@ -134,9 +134,16 @@ PyObject *st_py_value_differentiate_since(PyObject *self, PyObject *arguments) {
     st_value *const values[] = {st_py_own(self)->value, st_py_own(start)->value};
     st_py_begin(&call, sources.state, 2, values, propagates && sources.state->has_long_calls ? INT64_MAX : 0); /* the tape exists */
     st_tape_set_retaining(call.tape, 0);
+    st_tape_set_zero_derivatives(call.tape, 1); /* a source behind one is still a source */
     if (st_py_end_with(&call, st_value_differentiate_since(values[0], values[1], propagates, append_source, &sources)) < 0)
         Py_CLEAR(sources.list);
     return sources.list;
+}
+
+PyObject *st_py_value_is_checkpointed(PyObject *self, void *unused) {
+    const st_value *value = st_py_current(st_py_own(self));
+    (void)unused;
+    return value == NULL ? NULL : PyBool_FromLong(st_value_is_checkpointed(value));
 }
 
 /* ---- hooks ------------------------------------------------------------------------------------------------------------ */

@@ -198,12 +198,14 @@ PyObject *st_py_value_forget_gradient(PyObject *self, PyObject *unused);
 PyObject *st_py_value_assign_gradient(PyObject *self, PyObject *gradient);
 PyObject *st_py_value_add_gradient(PyObject *self, PyObject *gradient);
 PyObject *st_py_value_backward(PyObject *self, PyObject *arguments);
-PyObject *st_py_value_backward_recorded(PyObject *self, PyObject *gradient);
+PyObject *st_py_value_backward_recorded(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_piecewise_linear(PyObject *self, PyObject *unused);
 PyObject *st_py_value_differentiate(PyObject *self, PyObject *arguments);
 
 /* gradient_callbacks.c */
 PyObject *st_py_value_output(PyObject *self, PyObject *arguments);
 PyObject *st_py_value_differentiate_since(PyObject *self, PyObject *arguments);
+PyObject *st_py_value_is_checkpointed(PyObject *self, void *unused);
 PyObject *st_py_value_hooks(PyObject *self, PyObject *factory);
 int st_py_visit_callbacks(st_py_value *value, visitproc visit, void *argument);
 

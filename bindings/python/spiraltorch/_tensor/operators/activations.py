@@ -20,4 +20,4 @@ def prelu(x: Tensor, weight: Tensor) -> Tensor:
 @op()
 def hardshrink(x: Tensor, lambd: float = 0.5) -> Tensor:
     """Return 0 for the elements whose magnitude is at most `lambd`, and `x` for the others."""
-    return x.masked_fill(x.abs() <= lambd, 0)
+    return x._piecewise_linear().masked_fill(x.abs() <= lambd, 0)

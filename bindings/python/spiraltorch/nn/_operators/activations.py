@@ -152,7 +152,7 @@ def softshrink(x: Tensor, lambd: float = 0.5) -> Tensor:
     """Move each element toward 0 by `lambd`, but not past it."""
     if lambd < 0:
         raise ArgumentError(f"lambd: {lambd}; it must be at least 0")
-    return x - x.clamp(-lambd, lambd)
+    return x - x._piecewise_linear().clamp(-lambd, lambd)
 
 
 @functional

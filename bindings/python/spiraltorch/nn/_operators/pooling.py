@@ -200,7 +200,7 @@ def _maxima(x: Tensor, tables: typing.Sequence[Tensor]) -> tuple[Tensor, Tensor]
         candidates = _engine.take_along(planes.detach(), 1, at.flatten(1)).reshape(at._shape)
     indices = _engine.take_along(at._expand(candidates._shape), 1, candidates.argmax(1, True)).squeeze(1)
     shape = (*x._shape[:-dims], *(table._shape[-2] for table in tables))
-    return _engine.take_along(planes, 1, indices).reshape(shape), indices.reshape(shape)
+    return _engine.take_along(planes._piecewise_linear(), 1, indices).reshape(shape), indices.reshape(shape)
 
 
 def _max_pool(x: Tensor, dims: int, kernel_size: Sizes, stride: _Stride, padding: Sizes, dilation: Sizes, ceil_mode: bool,

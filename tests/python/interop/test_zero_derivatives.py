@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Piecewise linear layers have a second derivative of zeros, for the same tensors as in PyTorch."""
+import numpy
+import pytest
+
+pytestmark = pytest.mark.torch
+theirs = pytest.importorskip("torch")
+import spiraltorch as ours  # noqa: E402
+
+LAYERS = {
+    **{name: lambda nn, name=name: getattr(nn, name)() for name in "ReLU LeakyReLU PReLU ReLU6 Hardtanh Hardshrink Softshrink".split()},
+    "ReLU in place": lambda nn: nn.ReLU(inplace=True),
+    "RReLU": lambda nn: nn.RReLU().eval(),
+    "Threshold": lambda nn: nn.Threshold(0.1, 2),
+    "MaxPool1d": lambda nn: nn.Sequential(nn.Flatten(2), nn.MaxPool1d(2)),
+    "MaxPool2d": lambda nn: nn.MaxPool2d(2),
+    "dilated MaxPool2d": lambda nn: nn.MaxPool2d(2, dilation=2, ceil_mode=True),
+    "MaxPool3d": lambda nn: nn.MaxPool3d(2),
+    "AdaptiveMaxPool2d": lambda nn: nn.AdaptiveMaxPool2d(3),
+}
+
+
+def penalty_gradients(torch, name):
+    """Return the second derivative with respect to the input, and the gradients that a gradient penalty gives to all leaves."""
+    rng, layer = numpy.random.default_rng(0), LAYERS[name](torch.nn).double()
+    x, weight, bias, scale, offset = leaves = [torch.tensor(rng.normal(size=shape), requires_grad=True)
+                                               for shape in ((2, 2, 4, 4), (4, 4), 4, (), ())]
+    slope, = torch.autograd.grad((layer(x @ weight + bias) * scale + offset).sum(), x, create_graph=True)
+    curvature, = torch.autograd.grad(slope.sum(), x, retain_graph=True)
+    slope.square().sum().backward()
+    return [curvature, *(each.grad for each in (*leaves, *layer.parameters()))]
+
+
+@pytest.mark.parametrize("name", LAYERS)
+def test_gradient_penalty(name, both_semantics):
+    expected, found = penalty_gradients(theirs, name), penalty_gradients(ours, name)
+    assert not (expected[0].any() or expected[1].any() or expected[3].any()) and expected[5] is None
+    if not both_semantics:
+        expected[1] = expected[3] = None  # the input and the bias
+    assert [each is None for each in found] == [each is None for each in expected]
+    for mine, reference in zip(found, expected, strict=True):
+        if reference is not None:
+            numpy.testing.assert_allclose(mine.numpy(), reference.numpy(), rtol=1e-10)
+
+
+def network(activation=ours.nn.ReLU):
+    ours.manual_seed(0)
+    return ours.nn.Sequential(ours.nn.Linear(1, 8), activation(), ours.nn.Linear(8, 1)), ours.randn(5, 1, requires_grad=True)
+
+
+def derivative(y, x):
+    return ours.autograd.grad(y.sum(), x, create_graph=True)[0]
+
+
+@pytest.mark.parametrize("activation", [ours.nn.ReLU, ours.nn.Hardsigmoid])
+@pytest.mark.parametrize("wrap", [lambda model, x: model(x), ours.utils.checkpoint.checkpoint], ids=["plain", "checkpoint"])
+def test_every_order(wrap, activation, both_semantics):
+    model, x = network(activation)
+    y = derivative(wrap(model.requires_grad_(False), x), x)
+    for _ in range(3):
+        y = derivative(y, x)
+        assert y.tolist() == [[0]] * 5
+    y.square().sum().backward()
+    assert x.grad.tolist() == [[0]] * 5 if both_semantics else x.grad is None
+
+
+def test_allow_unused(both_semantics):
+    model, x = network()
+    before, after = ours.autograd.grad(derivative(model(x), x).sum(), (model[0].bias, model[2].bias), allow_unused=True)
+    assert after is None and (before.tolist() == [0] * 8 if both_semantics else before is None)
+
+
+def test_a_linear_function_is_still_refused(both_semantics):
+    model, x = network(ours.nn.Identity)
+    with pytest.raises(RuntimeError, match="not have been used"):
+        derivative(derivative(model(x), x), x)
+
+
+def test_zeros_need_no_forward_graph_and_keep_earlier_gradients(both_semantics):
+    model, x = network()
+    loss = model(x).sum()
+    penalty = derivative(loss, x).square().sum()
+    expected, = ours.autograd.grad(penalty, model[0].weight, retain_graph=True)
+    loss.backward(retain_graph=True)
+    before = model[0].bias.grad.tolist()
+    penalty.backward(retain_graph=True)
+    assert model[0].bias.grad.tolist() == before and any(before)
+
+    loss.backward()
+    assert ours.autograd.grad(penalty, model[0].weight)[0].equal(expected)
