@@ -250,3 +250,25 @@ def test_a_backward_pass_from_a_given_gradient_does_not_wait(device, both_semant
     assert (st.accelerator.counts() - before).waits == 0 and x.grad.tolist() == [[24, 16, 12], [0, 150, 0]]
     with pytest.raises(RuntimeError, match="freed"):
         y.backward(y.detach())
+
+
+def test_a_checkpoint_waits_only_after_a_change_of_mode(device):
+    model, x = nn.Sequential(nn.Linear(4, 4), nn.Dropout()).to(device), st.randn(8, 4).to(device)
+    for _ in range(2):  # the first step checks the kernels
+        before = st.accelerator.counts(device)
+        st.utils.checkpoint.checkpoint(model, x).sum().backward()
+    assert (st.accelerator.counts(device) - before).waits == 0
+
+    loss = st.utils.checkpoint.checkpoint(model, x).sum()
+    model.eval()
+    with pytest.warns(st.utils.checkpoint.CheckpointWarning, match="other numbers"):
+        loss.backward()
+
+
+def test_a_gradient_penalty_gives_zeros_before_a_relu(device, torch_semantics):
+    model = nn.Sequential(nn.Linear(4, 4), nn.ReLU(), nn.MaxPool1d(2)).to(device)
+    x = st.randn(8, 4).to(device).requires_grad_()
+    slope, = st.autograd.grad(model(x).sum(), x, create_graph=True)
+    curvature, = st.autograd.grad(slope.sum(), x, create_graph=True)
+    slope.square().sum().backward()
+    assert model[0].weight.grad.any() and all(each.device == device and not each.any() for each in (curvature, model[0].bias.grad))

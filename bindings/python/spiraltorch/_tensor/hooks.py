@@ -10,6 +10,7 @@ import weakref
 
 from .._core.exports import set_module
 from .ops import Tensor
+from .recomputation import note_hook, warn_of_inner_tensor
 
 
 _Table = typing.OrderedDict[int, typing.Callable[..., typing.Any]]  # unlike a plain dict, it can be weakly referenced
@@ -66,6 +67,7 @@ class Hooks:
         self.on_gradient: _Table = collections.OrderedDict()
         self.after_accumulation: _Table = collections.OrderedDict()
         self.tensor: typing.Callable[[], Tensor | None] = lambda: None
+        self.is_cut_off = False  # registered inside a checkpoint's first call, whose graph sees only the uses outside it
 
     def __call__(self, gradient: Tensor | None) -> Tensor | None:
         """Return the gradient after all hooks. None means that the gradient has been accumulated in a leaf."""
@@ -74,6 +76,8 @@ class Hooks:
             for hook in list(self.after_accumulation.values()) if x is not None else ():
                 hook(x)
             return None
+        if self.is_cut_off:
+            warn_of_inner_tensor("register_hook" if self.on_gradient else "retain_grad")
         for hook in list(self.on_gradient.values()):
             gradient = _replacement(gradient, hook(gradient))
         if x is not None and x._st_retaining is self:
@@ -95,8 +99,12 @@ def hooks_of(x: Tensor, method: str) -> Hooks:
     """Return the hooks of a tensor. Raises RuntimeError, which names the method, if it does not require a gradient."""
     if not x.requires_grad:
         raise RuntimeError(f"{method}: the tensor does not require a gradient; call requires_grad_() first")
+    if x._is_checkpointed:
+        warn_of_inner_tensor(method)
+
     hooks = typing.cast(Hooks, x._hooks(Hooks))
     hooks.tensor = weakref.ref(x)
+    note_hook(x, hooks)
     return hooks
 
 

@@ -10,6 +10,7 @@ from .._core import devices, placement
 from .._core.devices import DeviceLike
 from .._core.dtypes import DTypeLike, dtype_of
 from .._tensor.creation import zeros_like
+from .._tensor.recomputation import note_mode_change
 from .._tensor.tensor import Tensor
 from . import _registry
 from ._hooks import (
@@ -185,6 +186,7 @@ class Module(Serializable):
 
     def train(self: _Layer, mode: bool = True) -> _Layer:
         """Put this module and its descendants in training mode, or in evaluation mode if `mode` is False. Returns this module."""
+        note_mode_change()
         self.training = mode
         for child in self.children():
             child.train(mode)

@@ -11,17 +11,28 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import inspect
+import traceback
 import typing
+import weakref
 
 from .. import _engine
+from .._core import overrides
+from .._core.dtypes import finfo
+from .._core.errors import warn_caller
 from .._core.grad_mode import enable_grad, is_grad_enabled
+from .._tensor import recomputation, replay
 from .._tensor.backward import SavedTensor, joined
 from .._tensor.random import get_rng_state, set_rng_state
+from .._tensor.recomputation import CheckpointWarning, Run, observe_run, warn_of_inner_tensor
 from .._tensor.tensor import Tensor
+from ..nn.module import Module
 
-__all__ = ["checkpoint", "checkpoint_sequential"]
+__all__ = ["CheckpointWarning", "checkpoint", "checkpoint_sequential"]
 
 _Contexts = tuple[typing.ContextManager[typing.Any], typing.ContextManager[typing.Any]]
+
+_SAMPLE_SIZE = 1024  # about how many elements of each result the two calls compare
 
 
 def _map_tensors(change: typing.Callable[[Tensor], typing.Any], tree: typing.Any) -> typing.Any:
@@ -54,30 +65,67 @@ def _random_state(state: Tensor | None) -> typing.Iterator[None]:
         set_rng_state(present)
 
 
+def _sample(x: Tensor) -> Tensor:
+    """Return a copy of evenly spaced elements. The stride is odd, so that they seldom lie in one column."""
+    return x._share().reshape(-1)[::x.numel() // _SAMPLE_SIZE | 1].clone()
+
+
+def _is_same(first: Tensor, second: Tensor) -> bool:
+    """Return whether two samples differ by no more than rounding, as sums in another order do on a GPU."""
+    if first.dtype is not second.dtype:
+        return False
+    if first.equal(second):
+        return True
+    scale = float(first.abs().nan_to_num(0, 0).max())
+    return bool(first.isclose(second, 0, scale * finfo(first.dtype).eps**(2 / 3), equal_nan=True).all())
+
+
+class _Options(typing.NamedTuple):
+    """The options of ``checkpoint`` that the function may claim for itself."""
+
+    determinism_check: str = "default"
+    debug: bool = False
+    early_stop: bool = True
+
+
 class _Segment:
     """One checkpointed call. Its sources are the older tensors that it reads and that require a gradient: arguments and parameters."""
 
-    def __init__(self, call: functools.partial[typing.Any], preserves_rng_state: bool, context: typing.ContextManager[typing.Any]) -> None:
-        self.call, self.context = call, context
+    def __init__(self, call: functools.partial[typing.Any], preserves_rng_state: bool, context: typing.ContextManager[typing.Any],
+                 options: _Options) -> None:
+        self.call, self.context, self.options = call, context, options
         self.random_state = get_rng_state() if preserves_rng_state else None
         self.saved = [SavedTensor(each) for each in _tensors_in((call.args, call.keywords))]
+        self.origin = f"\nThe first call came from:\n{''.join(traceback.format_stack()[:-2])}" if options.debug else ""
+        self.mode_changes = recomputation.mode_changes
         self.sources: list[int] = []
         self.shapes: list[tuple[int, ...]] = []
+        self.samples: list[Tensor] = []
+        self.hooked: list[weakref.ref[Tensor]] = []  # the inner tensors that got a hook or retain_grad during the first call
 
-    def run(self) -> tuple[_engine.Value, typing.Any, list[Tensor]]:
-        """Return a value that is older than the call's graph, the call's result, and its tensors that require a gradient."""
+    def run(self) -> tuple[_engine.Value, typing.Any, list[Tensor], Run]:
+        """Return a value that is older than the call's graph, the call's result, its tensors that require a gradient, and a report."""
         start = _engine.value("float32", (0,), None, False)
-        result = self.call()
-        return start, result, [each for each in _tensors_in(result) if each.requires_grad]
+        with observe_run() as run:
+            result = self.call()
+        return start, result, [each for each in _tensors_in(result) if each.requires_grad], run
 
     def record(self) -> typing.Any:
         """Run the call, and replace its graph with one node that depends on its sources."""
-        start, result, outputs = self.run()
+        start, result, outputs, run = self.run()
         found = joined(outputs, outputs)._differentiate_since(start, False) if outputs else []
         if not found:
             return result
+
         self.sources, self.shapes = [key for key, _, _ in found], [each._shape for each in outputs]
         self.saved += [SavedTensor(source) for _, source, _ in found]
+        if self.options.determinism_check != "none" and run.is_repeatable:
+            self.samples = [_sample(each) for each in outputs]
+        for x, hooks in run.hooked:
+            if x._is_checkpointed:
+                hooks.is_cut_off = True
+                self.hooked.append(weakref.ref(x))
+
         node, numbers = _engine.callback(self, tuple(source for _, source, _ in found), len(outputs)), iter(range(len(outputs)))
         return _map_tensors(lambda each: node._output(next(numbers), each) if each.requires_grad else each, result)
 
@@ -86,12 +134,66 @@ class _Segment:
         for each in self.saved:
             each.unpack()
         with _random_state(self.random_state), enable_grad(), self.context:
-            start, _, outputs = self.run()
-        if [each._shape for each in outputs] == self.shapes:
-            found = {key: gradient for key, _, gradient in joined(outputs, gradients)._differentiate_since(start, True)}
-            if found.keys() == set(self.sources):
-                return tuple(found[key] for key in self.sources)
-        raise RuntimeError("checkpoint: the function used or returned other tensors when it ran again; it must compute the same both times")
+            start, _, outputs, run = self.run()
+        if [each._shape for each in outputs] != self.shapes:
+            raise self.mismatch()
+
+        is_same = self.has_same_results(outputs)
+        self.check_hooks(run)
+        found = {key: gradient for key, _, gradient in joined(outputs, gradients)._differentiate_since(start, True)}
+        if found.keys() != set(self.sources):
+            raise self.mismatch()
+        if not is_same:
+            warn_caller("checkpoint: the function returned other numbers when it ran again, so the gradients are those of another "
+                        "function; call backward before eval() or other changes, and keep preserve_rng_state=True, or else pass "
+                        f'determinism_check="none"{self.origin}', CheckpointWarning)
+        return tuple(found[key] for key in self.sources)
+
+    def mismatch(self) -> RuntimeError:
+        return RuntimeError("checkpoint: the function used or returned other tensors when it ran again; it must compute the same both "
+                            f"times{self.origin}")
+
+    def has_same_results(self, outputs: list[Tensor]) -> bool:
+        """Compare the results of the two calls. That would wait for a GPU, so there it takes a reason to expect a difference."""
+        if not self.samples:
+            return True
+        is_suspect = self.mode_changes != recomputation.mode_changes or self.random_state is None
+        may_wait = is_suspect and not replay.is_recording()
+        return all(_is_same(sample, _sample(output)) for sample, output in zip(self.samples, outputs, strict=True)
+                   if sample._device is None or may_wait)
+
+    def check_hooks(self, second: Run) -> None:
+        """Warn if the second call does not stand in for the tensors whose gradients the first call asked for."""
+        if any((x := reference()) is not None and x.retains_grad for reference in self.hooked):
+            warn_of_inner_tensor("retain_grad")
+        elif len(second.hooked) < len(self.hooked):
+            warn_of_inner_tensor("register_hook")
+
+
+def _receives(parameter: inspect.Parameter, name: str) -> bool:
+    return parameter.name == name and parameter.kind in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY)
+
+
+def _parameters_of(function: typing.Any) -> list[inspect.Parameter]:
+    """Return the parameters of a function. For a module, its ``__call__`` and a partial call of either, they are those of ``forward``."""
+    while isinstance(function, functools.partial):
+        function = function.func
+    if getattr(function, "__name__", "") == "__call__":
+        function = getattr(function, "__self__", function)
+    try:
+        return list(inspect.signature(function.forward if isinstance(function, Module) else function).parameters.values())
+    except (TypeError, ValueError):  # some built-in functions have no signature
+        return []
+
+
+def _take_options(function: typing.Callable[..., typing.Any], kwargs: dict[str, typing.Any]) -> _Options:
+    """Remove the options from `kwargs`, except for those that are parameters of the function."""
+    names = [name for name in _Options._fields if name in kwargs]
+    parameters = _parameters_of(function) if names else []
+    options = _Options(**{name: kwargs.pop(name) for name in names if not any(_receives(each, name) for each in parameters)})
+    if options.determinism_check not in ("default", "none"):
+        raise ValueError(f'determinism_check: is {options.determinism_check!r}; expected "default" or "none"')
+    return options
 
 
 def checkpoint(function: typing.Callable[..., typing.Any], *args: object, use_reentrant: bool | None = None,
@@ -99,16 +201,28 @@ def checkpoint(function: typing.Callable[..., typing.Any], *args: object, use_re
     """Return ``function(*args, **kwargs)`` without keeping its intermediate results. The backward pass calls the function again.
 
     The result may be a tensor, or nested tuples, lists and dicts. Gradients reach the arguments and all other tensors that the function
-    reads, such as parameters. None of these may change in place before the backward pass.
+    reads, such as parameters. None of these may change in place before the backward pass. ``autograd.grad`` and ``create_graph`` work.
+
+    Unlike with PyTorch's ``use_reentrant=False``, gradients flow through the tensors of the second call, whatever `use_reentrant` says. A
+    tensor that the first call computes, such as an activation that a forward hook stores, gets no gradient through the result.
+    ``register_hook``, ``retain_grad`` and ``autograd.grad`` give a CheckpointWarning for it. A hook that both calls register does run.
 
     With `preserve_rng_state`, both calls draw the same random numbers, which dropout needs, unless another thread draws from the default
-    generator meanwhile. `context_fn` returns two context managers, one for each call. Either value of `use_reentrant` behaves like
-    PyTorch's False: ``autograd.grad`` and ``create_graph`` work.
+    generator meanwhile. `context_fn` returns two context managers, one for each call.
+
+    Three more keywords are options, unless the function has a parameter of that name, which then receives them:
+
+    - `determinism_check`: "default" compares about 1,000 elements of each result, and gives a CheckpointWarning if the calls differ, as
+      after ``eval()``. On a GPU, it compares only if ``train`` or ``eval`` ran between the calls, or without `preserve_rng_state`. A
+      function with spectral norm in training mode is not checked, because each call refines its estimate. "none" turns the check off.
+    - `debug`: if True, that warning, and the RuntimeError for calls that use other tensors, show where the first call came from.
+    - `early_stop`: permits PyTorch to shorten the second call. Here, the whole function always runs.
     """
+    options = _take_options(function, kwargs)
     first, second = context_fn() if context_fn is not None else (contextlib.nullcontext(), contextlib.nullcontext())
     call = functools.partial(function, *args, **kwargs)
     with first:
-        return _Segment(call, preserve_rng_state, second).record() if is_grad_enabled() else call()
+        return _Segment(call, preserve_rng_state, second, options).record() if is_grad_enabled() else call()
 
 
 def checkpoint_sequential(functions: typing.Iterable[typing.Callable[[typing.Any], typing.Any]], segments: int, input: object,
@@ -127,3 +241,6 @@ def checkpoint_sequential(functions: typing.Iterable[typing.Callable[[typing.Any
     for first in range(0, size * (segments - 1), size):
         input = checkpoint(run, steps[first:first + size], input, preserve_rng_state=preserve_rng_state)
     return run(steps[size * (segments - 1):], input)
+
+
+overrides.load("checkpoint")

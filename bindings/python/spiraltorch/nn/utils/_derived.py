@@ -5,6 +5,7 @@ from __future__ import annotations
 import typing
 
 from ..._core.grad_mode import no_grad
+from ..._tensor.recomputation import note_iteration
 from ..._tensor.tensor import Tensor
 from ..module import Module
 from ..parameter import is_lazy
@@ -89,6 +90,8 @@ def unit(vector: Tensor, eps: float) -> Tensor:
 
 def largest_singular_value(matrix: Tensor, u: Tensor, v: Tensor, steps: int, eps: float, starts_with_u: bool) -> Tensor:
     """Improve the singular vectors in place by power iteration, and return the differentiable estimate ``u @ matrix @ v``."""
+    if steps:
+        note_iteration()
     with no_grad():
         for _ in range(steps):
             for updates_u in starts_with_u, not starts_with_u:
