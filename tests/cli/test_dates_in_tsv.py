@@ -35,6 +35,8 @@ def test_the_option_reads_them() -> None:
     assert answer("topk", "-k", 1, "-c", "sampled", "--type", "date", input=text)["indices"] == [[1]]
 
 
-@pytest.mark.parametrize("cells", [["5 kg", "12 kg"], ["5 of 20", "12 of 20"]], ids=str)
+@pytest.mark.parametrize("cells", [
+    ["5 kg", "12 kg"], ["5 of 20", "12 of 20"], ["5 of 2000", "12 of 2000"], ["5 / 2048", "12 / 2048"], ["5 per 1000", "12 per 1000"],
+    ["5 per 5000", "12 per 5000"], ["0 von 2000", "12 von 20"], ["5 13 2000", "12 13 2000"]], ids=str)
 def test_numbers_before_words_are_still_read(cells: list[str]) -> None:
     assert run("topk", "-k", 1, "-c", "sampled", input=table("\t", cells), check=0).out == "0\t0\t1\t12\n"

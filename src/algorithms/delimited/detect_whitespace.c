@@ -41,10 +41,17 @@ typedef struct ranked_cells {
 
 static int has_character(const st_plain_field *field, char wanted) { return memchr(field->text, wanted, field->length) != NULL; }
 
-static int has_only_digits(const st_plain_field *field) {
-    for (size_t i = 0; i < field->length; i++)
-        if (!st_is_digit(field->text[i])) return 0;
-    return 1;
+/* Whether a word is an integer of up to four digits from `least` to `most`. A period may follow it, as in "28. 4. 2026". */
+static int is_integer_between(st_plain_field word, int least, int most) {
+    word.length -= word.length > 1 && word.text[word.length - 1] == '.';
+    if (word.length > 4) return 0;
+
+    int value = 0;
+    for (size_t i = 0; i < word.length; i++) {
+        if (!st_is_digit(word.text[i])) return 0;
+        value = 10 * value + (word.text[i] - '0');
+    }
+    return value >= least && value <= most;
 }
 
 static int is_one_word(st_plain_field field) {
@@ -78,7 +85,10 @@ static int is_value(const st_dialect *dialect, const st_plain_field *text) {
     return kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
 }
 
-/* Whether a cell is a date of several words. A day, any word and a year count too, because the month may be in another language. */
+/*
+ * Whether a cell is a date of several words. The month may be in another language, so any word of three or more bytes counts as one, if
+ * it is between a day and a likely year. That leaves out "12 of 2000" and "5 per 1000".
+ */
 static int is_spaced_date(st_plain_field cell) {
     static const st_dialect blanks = {.delimiter = ' ', .line_end = '\n'};
     st_trim_blanks(&cell.text, &cell.length);
@@ -88,8 +98,8 @@ static int is_spaced_date(st_plain_field cell) {
     st_plain_fields words = st_plain_fields_of(&blanks, cell.text, cell.length);
     st_plain_field day, month, year;
     if (!st_plain_fields_next(&words, &day) || !st_plain_fields_next(&words, &month) || !st_plain_fields_next(&words, &year)) return 0;
-    day.length -= day.length > 1 && day.text[day.length - 1] == '.';
-    return day.length <= 2 && has_only_digits(&day) && year.length == 4 && has_only_digits(&year);
+    const int is_month = st_is_digit(month.text[0]) ? is_integer_between(month, 1, 12) : month.length >= 3;
+    return is_integer_between(day, 1, 31) && is_month && is_integer_between(year, 1600, 2099);
 }
 
 int st_line_has_value(const st_dialect *dialect, const st_first_lines *lines, int at) {
