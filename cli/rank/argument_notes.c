@@ -32,17 +32,23 @@ static char ambiguous_separator(const char *text) {
     return separator;
 }
 
-static void note_separator(st_rank_job *job, const char *option, const char *text, reading found) {
+static int has_decimal_comma(const st_rank_job *job) {
+    reading half;
+    return parse(job, "0,5", &half);
+}
+
+static void note_separator(st_rank_job *job, const char *option, const char *text) {
     const st_delimited_options *stated = &job->input.options.text;
     const char separator = ambiguous_separator(text);
-    reading half;
-    if (separator == 0 || stated->decimal != 0 || stated->thousands != 0 || !parse(job, "0,5", &half)) return;
+    if (separator == 0 || stated->decimal != 0 || stated->thousands != 0 || !has_decimal_comma(job)) return;
 
-    char number[32];
-    const int length = st_format_exact(found.value, found.rest, number);
-    st_job_note(job, "%s %s was read as %.*s, because a decimal comma was detected; --decimal , states that: the %s, and the %s", option,
-                text, length, number, separator == '.' ? "point marks thousands" : "comma marks a fraction",
-                separator == '.' ? "comma a fraction" : "point thousands");
+    /* The text is rewritten, because the parsed value is in the base unit, which may not be that of the text. */
+    const char *const at = strchr(text, separator);
+    const char *const point = separator == ',' ? "." : "";
+    const char *const rule =
+        separator == ',' ? "comma marks a fraction, and the point thousands" : "point marks thousands, and the comma a fraction";
+    st_job_note(job, "%s %s was read as %.*s%s%s, because a decimal comma was detected; --decimal , states that: the %s", option, text,
+                (int)(at - text), text, point, at + 1, rule);
 }
 
 /* Whether a date begins with two different numbers that could each be the month, as 05/06/2024 does. */
@@ -71,22 +77,43 @@ void st_note_detected_notation(st_rank_job *job, const char *option, const char 
     if (job->input.cells == ST_CELLS_DATES)
         note_day_order(job, option, text, found);
     else
-        note_separator(job, option, text, found);
+        note_separator(job, option, text);
+}
+
+/* Whether a time has two parts and no fraction, as 12:00 has, and so could be hours and minutes. */
+static int is_short_time(const char *text) {
+    const char *const colon = text + strspn(text, DIGITS);
+    return *colon == ':' && colon[1 + strspn(colon + 1, DIGITS)] == '\0';
 }
 
 void st_note_detected_unit(st_rank_job *job, const char *option, const char *text) {
     const char *const unit = st_text_time_unit(&job->input);
     const int is_bare = text[strspn(text, DIGITS "+-.,'_ eE")] == '\0';
     reading found;
-    if (unit == NULL || !is_bare || !parse(job, text, &found) || found.value == 0 || !isfinite(found.value)) return;
+    if (unit == NULL || !parse(job, text, &found) || found.value == 0 || !isfinite(found.value)) return;
 
-    st_job_note(job, "%s %s was read in %s, the base unit of column %s; to state the unit, write it, as in %s %s%s", option, text,
-                strcmp(unit, "s") == 0 ? "seconds" : unit, job->input.about.column, option, text, unit);
+    if (is_short_time(text))
+        st_job_note(job, "%s %s was read as minutes and seconds; write hours and minutes as %s:00", option, text, text);
+    else if (is_bare)
+        st_job_note(job, "%s %s was read in %s, the base unit of column %s; to state the unit, write it, as in %s %s%s", option, text,
+                    strcmp(unit, "s") == 0 ? "seconds" : unit, job->input.about.column, option, text, unit);
+}
+
+static int has_comma_between_digits(const char *list) {
+    for (const char *comma = strchr(list, ','); comma != NULL; comma = strchr(comma + 1, ','))
+        if (comma > list && strspn(comma - 1, DIGITS) > 0 && strspn(comma + 1, DIGITS) > 0) return 1;
+    return 0;
 }
 
 void st_note_null_numbers(st_rank_job *job) {
     const char *list = job->input.options.text.null;
     if (list == NULL || job->input.cells == ST_CELLS_NONE) return;
+
+    if (has_comma_between_digits(list) && has_decimal_comma(job))
+        st_job_note(job,
+                    "--null %s was split into several values, although the cells have a decimal comma; write -999,9 as -9999e-1, or put a "
+                    "space after a comma that separates values",
+                    list);
 
     while (*(list += strspn(list, ", ")) != '\0') {
         char marker[64];

@@ -43,6 +43,20 @@ def test_a_bound_with_an_ambiguous_separator(bound: str, count: int, reading: st
     assert kept(PRICES, "--lower", bound, "-c", "diesel", "--decimal", ",") == (count, "")
 
 
+@pytest.mark.parametrize("bound, count, reading", [("1,125s", 1, "1.125s"), ("1.125ms", 1, "1125ms")])
+def test_the_reading_keeps_the_unit_of_the_bound(bound: str, count: int, reading: str) -> None:
+    found, note = kept("host;took\na;1,5ms\nb;1200,5ms\n", "--lower", bound, "-c", "took")
+    assert found == count and f"--lower {bound} was read as {reading}, because" in note
+
+
+def test_a_time_of_two_parts() -> None:
+    times = "host,at\na,08:30:00\nb,13:00:00\n"
+    assert kept(times, "--lower", "12:00", "-c", "at") == (
+        2, "spiraltorch compact: --lower 12:00 was read as minutes and seconds; write hours and minutes as 12:00:00\n")
+    for bound, count in (("12:00:00", 1), ("0:12:00", 2), ("12:00.5", 2), ("00:00", 2)):
+        assert kept(times, "--lower", bound, "-c", "at") == (count, "")
+
+
 @pytest.mark.parametrize("bound, count", [("1,5", 2), ("0,125", 3), ("1125", 1), ("1.125,5", 1), ("1,1250", 2), ("1000,125", 1),
                                           ("1.125e0", 2), ("1.000.000", 0)])
 def test_a_bound_with_one_meaning_gets_no_note(bound: str, count: int) -> None:
@@ -68,6 +82,14 @@ def test_the_numbers_of_null(command: list[object]) -> None:
     assert run(*command, "--null", "none, 600", "-c", "took", input=FAST, check=0).err.count("--null 600 was read in ms") == 1
     assert "--null 1.125 was read as 1125" in run(*command, "--null", "1.125", "-c", "diesel", input=PRICES, check=0).err
     assert "--null" not in run(*command, "--null", "600ms,0,none", "-c", "took", input=FAST, check=0).err
+
+
+@pytest.mark.parametrize("null, least, has_note", [("-999,9", "-999.9", True), ("none,-999,9", "-999.9", True), ("-9999e-1", "9", False),
+                                                   ("-9999e-1, 9", "10.5", False), ("none,9", "-999.9", False)])
+def test_a_comma_in_null_separates_values(null: str, least: str, has_note: bool) -> None:
+    done = run("quantile", "-p", 0, "--null", null, "-c", "depth", input="well;depth\na;-999,9\nb;9\nc;10,5\n", check=0)
+    assert done.out == f"{least}\n" and (f"--null {null} was split" in done.err) == has_note
+    assert "was split" not in run("quantile", "--null", null, input="1.5\n9\n", check=0).err
 
 
 @pytest.mark.parametrize("cells, unit, median", [("41ms 50ms", "ms", 45.5), ("500ms 2s", "s", 1.25), ("1s 2s", "s", 1.5),
