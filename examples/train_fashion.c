@@ -24,24 +24,30 @@ static st_value *images_of(st_tape *tape, const picture_batch *batch) {
     return strcmp(device, "cpu") == 0 ? images : st_value_to(images, device);
 }
 
-/* Scores of the classes for each picture. What a network puts into *beside is added to the loss. */
-typedef st_value *network(st_model *model, st_value *images, st_value **beside);
+/*
+ * Scores of the classes for each picture. What a network puts into *beside is added to the loss. `step` counts the batches of all epochs,
+ * and selects the dropout mask. So a run that resumes from saved files gets the masks of an uninterrupted one.
+ */
+typedef st_value *network(st_model *model, st_value *images, uint64_t step, st_value **beside);
 
-static st_value *mlp(st_model *model, st_value *images, st_value **beside) {
+static st_value *mlp(st_model *model, st_value *images, uint64_t step, st_value **beside) {
+    (void)step;
     (void)beside;
     st_value *rows = st_value_reshape(images, 2, (int64_t[]){-1, PIXELS});
     return st_layer_linear(model, "fc2", st_value_relu(st_layer_linear(model, "fc1", rows, 256)), CLASSES);
 }
 
-static st_value *cnn(st_model *model, st_value *images, st_value **beside) {
+static st_value *cnn(st_model *model, st_value *images, uint64_t step, st_value **beside) {
     (void)beside;
     st_value *lines = st_value_max_pool2d(st_value_relu(st_layer_conv2d(model, "conv1", images, 32, 3, 1, 1)), 2, 2);
     st_value *shapes = st_value_max_pool2d(st_value_relu(st_layer_conv2d(model, "conv2", lines, 64, 3, 1, 1)), 2, 2);
-    return st_layer_linear(model, "fc", st_value_dropout(st_value_reshape(shapes, 2, (int64_t[]){-1, 64 * 7 * 7}), 0.3), CLASSES);
+    st_value *features = st_value_reshape(shapes, 2, (int64_t[]){-1, 64 * 7 * 7});
+    return st_layer_linear(model, "fc", st_value_dropout_with(features, 0.3, step), CLASSES);
 }
 
 /* A gate scores all experts, and the two best look at a picture. Beside the loss stands how unevenly the gate uses them. */
-static st_value *experts(st_model *model, st_value *images, st_value **beside) {
+static st_value *experts(st_model *model, st_value *images, uint64_t step, st_value **beside) {
+    (void)step;
     st_value *rows = st_value_reshape(images, 2, (int64_t[]){-1, PIXELS}), *picked;
     st_value *scores = st_layer_linear(model, "gate", rows, EXPERTS), *best = st_value_topk(scores, 2, &picked);
     st_value *hidden = st_value_relu(st_layer_experts(model, "wide", rows, picked, EXPERTS, 32));
@@ -52,15 +58,16 @@ static st_value *experts(st_model *model, st_value *images, st_value **beside) {
 }
 
 static st_status train_epoch(st_tape *tape, st_model *model, st_optimiser *optimiser, network *run, const idx_set *set, size_t *order,
-                             const picture_batch *to) {
+                             const picture_batch *to, int epoch) {
     st_status status = ST_OK;
+    uint64_t step = (uint64_t)(epoch - 1) * (set->count / BATCH);
     shuffle(order, set->count);
     st_tape_set_training(tape, 1);
     for (size_t first = 0; first + BATCH <= set->count && status == ST_OK; first += BATCH) {
         st_value *beside = NULL;
         take_batch(set, order, first, to);
         st_tape_clear(tape);
-        st_value *scores = run(model, images_of(tape, to), &beside);
+        st_value *scores = run(model, images_of(tape, to), ++step, &beside);
         st_value *loss = st_value_cross_entropy(scores, st_tape_input(tape, to->label_tensor));
         status = st_value_backward(beside == NULL ? loss : st_value_add(loss, beside));
         if (status == ST_OK) status = st_optimiser_step(optimiser);
@@ -83,7 +90,7 @@ static st_status count_right(st_tape *tape, st_model *model, network *run, const
         st_value *beside;
         take_batch(set, NULL, first, to);
         st_tape_clear(tape);
-        status = st_value_read(run(model, images_of(tape, to), &beside), &scores);
+        status = st_value_read(run(model, images_of(tape, to), 0, &beside), &scores);
         for (size_t i = 0; i < BATCH && status == ST_OK; i++)
             *right += largest(st_tensor_data(scores) + i * CLASSES) == set->labels[first + i];
     }
@@ -107,7 +114,7 @@ static st_status train(st_context *context, network *run, int epochs, const idx_
     if (status == ST_OK) status = st_optimiser_create(model, &options, &optimiser);
     for (int epoch = 1; epoch <= epochs && status == ST_OK; epoch++) {
         st_optimiser_set_rate(optimiser, options.rate * (epochs - epoch + 1) / epochs);
-        status = train_epoch(tape, model, optimiser, run, training, order, &pictures);
+        status = train_epoch(tape, model, optimiser, run, training, order, &pictures, epoch);
         if (status == ST_OK) status = count_right(tape, model, run, test, &pictures, &right);
         if (status == ST_OK) printf("epoch %d: %.1f %% test accuracy\n", epoch, 100.0 * (double)right / (double)looked_at);
         fflush(stdout);

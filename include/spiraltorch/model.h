@@ -180,7 +180,10 @@ ST_API st_status st_optimiser_set_step(st_optimiser *optimiser, st_value *parame
 
 /*
  * Save or load the optimizer state, in the same formats as st_model_save. Resuming from a model file and an optimizer file is
- * bit-identical to an uninterrupted run. The file contains these tensors:
+ * bit-identical to an uninterrupted run, if dropout uses st_value_dropout_with, with a `draw` computed from the step and the layer.
+ * st_value_dropout counts its masks on the tape, which is in neither file, so a resumed run would repeat the first masks.
+ *
+ * The file contains these tensors:
  *
  *     options.version, options.kind, options.rate...   1, and the members of st_optimiser_options, as f64 scalars
  *     NAME.step                                        the number of updates of parameter NAME, f64
