@@ -133,7 +133,7 @@ def test_model_directories(family, has_wordpieces, tmp_path):
 
 @pytest.mark.skipif(not HAS_TEXT_PACKAGES, reason="tokenizers or jinja2 is not installed")
 @pytest.mark.parametrize("change", [{"normalizer": {"normalizers": 0.5}}, {"normalizer": {"normalizers": [None, {"type": []}]}},
-                                    {"model": {**TOKENIZER["model"], "unk_token": "absent"}}])
+                                    {"model": {**TOKENIZER["model"], "vocab": {"a": 0}}}])
 def test_a_damaged_tokenizer_is_reported_on_first_use(change, tmp_path):
     files = {"config.json": CONFIGS["Bert"], "tokenizer_config.json": {"do_lower_case": True}, "tokenizer.json": TOKENIZER | change}
     for name, document in files.items():

@@ -7,24 +7,25 @@ They are spread over these files, any of which may be absent:
     <path of Pooling>/config.json       pooling modes, include_prompt
     sentence_bert_config.json           max_seq_length, do_lower_case, options of the Transformer module
     config_sentence_transformers.json   the default prompt, truncate_dim
-    tokenizer_config.json               model_max_length (where current versions save the token limit), truncation_side
-    tokenizer.json                      the truncation side, if tokenizer_config.json has none
+    tokenizer_config.json               model_max_length, where current versions save the token limit; TokenizerSettings reads the file
 
-A setting that is not implemented is recorded instead of raised: it makes embed fail, but the encoder itself remains usable.
+A setting that is not implemented is recorded instead of raised: it makes embed fail, and rerank if it applies there too. The encoder itself
+remains usable.
 """
 from __future__ import annotations
 
-import contextlib
 import re
 from typing import Any, Mapping, Sequence
 
 from ._source import Source
+from ._tokenizer_settings import TokenizerSettings
 
 _MODULES = "modules.json"
 _TRANSFORMER = "sentence_bert_config.json"
 _MODEL = "config_sentence_transformers.json"
 _TOKENIZER = "tokenizer_config.json"
-_BERT_TOKENIZERS = [f"{family}Tokenizer{variant}" for family in ("Bert", "DistilBert", "MPNet") for variant in ("", "Fast")]
+# What a CrossEncoder follows too: the options of the Transformer module, under their current and former names, and the default prompt.
+_RERANK_SETTINGS = ("processing_kwargs", "processor_kwargs", "tokenizer_args", "config_kwargs", "config_args", "default_prompt_name")
 
 # Older files have one flag per pooling mode. The enabled modes are concatenated in this order, whatever the order in the file.
 _POOLING_FLAGS = {"pooling_mode_cls_token": "cls", "pooling_mode_max_tokens": "max", "pooling_mode_mean_tokens": "mean",
@@ -42,22 +43,9 @@ def _class_name(module: Mapping[str, Any]) -> str:
     return f"{name} ({full_name})" if is_custom else name
 
 
-def _normalization(tokenizer: Mapping[str, Any]) -> dict[str, Any]:
-    """What the BertNormalizer of a tokenizer.json does, by the names of tokenizer_config.json. Empty if there is none."""
-    normalizer = tokenizer.get("normalizer")
-    steps = normalizer.get("normalizers", [normalizer]) if isinstance(normalizer, dict) else []
-    by_type = {str(step.get("type")): step for step in steps if isinstance(step, dict)} if isinstance(steps, list) else {}
-    if "BertNormalizer" not in by_type:
-        return {}
-    bert = by_type["BertNormalizer"]
-    return {"do_lower_case": bert.get("lowercase") or "Lowercase" in by_type, "tokenize_chinese_chars": bert.get("handle_chinese_chars"),
-            "strip_accents": bert.get("lowercase") if bert.get("strip_accents") is None else bert["strip_accents"]}
-
-
-def _direction(tokenizer: Mapping[str, Any], operation: str) -> str:
-    """The side of "truncation" or "padding" in a tokenizer.json."""
-    options = tokenizer.get(operation)
-    return str(options.get("direction", "right")).lower() if isinstance(options, dict) else "right"
+def applies_to_rerank(unsupported: str) -> bool:
+    """Whether an item of SentenceSettings.unsupported would also change the scores of a cross-encoder."""
+    return unsupported.partition("=")[0] in _RERANK_SETTINGS
 
 
 class SentenceSettings:
@@ -69,10 +57,6 @@ class SentenceSettings:
         self._read_pooling(*self._read_modules(source))
         self._read_transformer(source.json(_TRANSFORMER, is_needed=False))
         self._read_model(source.json(_MODEL, is_needed=False))
-        tokenizer: dict[str, Any] = {}
-        with contextlib.suppress(ValueError):  # a damaged tokenizer.json is reported when a text is tokenized
-            tokenizer = source.json("tokenizer.json", is_needed=False)
-        self._read_tokenizer(source.json(_TOKENIZER, is_needed=False), tokenizer)
 
     def _reject(self, file: str, name: str, value: object) -> None:
         self.unsupported.append(f"{name}={value!r:.100} in {file}")
@@ -140,24 +124,11 @@ class SentenceSettings:
         known = ["truncate_dim", "default_prompt_name", "prompts", "similarity_fn_name", "requirements", "__version__"]
         self._reject_others(_MODEL, config, known, {"model_type": "SentenceTransformer"})
 
-    def _read_tokenizer(self, config: Mapping[str, Any], tokenizer: Mapping[str, Any]) -> None:
+    def add_tokenizer(self, tokenizer: TokenizerSettings) -> None:
+        """Take the token limit from the tokenizer if no other file has one, and check its padding."""
+        config = tokenizer.config
         if self.max_tokens is None:
             self.max_tokens = self._count(_TOKENIZER, config, "model_max_length" if "model_max_length" in config else "max_len", 2)
-        self.truncation_side = config.get("truncation_side", _direction(tokenizer, "truncation"))
         # Padding on the left shifts the positions, so that an embedding would depend on the other sentences of its batch.
-        padding_side = config.get("padding_side", _direction(tokenizer, "padding"))
-        if padding_side != "right":
-            self._reject(_TOKENIZER if "padding_side" in config else "tokenizer.json", "padding_side", padding_side)
-        if config.get("split_special_tokens"):
-            self._reject(_TOKENIZER, "split_special_tokens", config["split_special_tokens"])
-        if config and config.get("tokenizer_class") in (None, *_BERT_TOKENIZERS):
-            self._check_normalization(config, _normalization(tokenizer))
-
-    def _check_normalization(self, config: Mapping[str, Any], actual: Mapping[str, Any]) -> None:
-        """BertTokenizer rebuilds its normalizer from tokenizer_config.json, whereas tokenizer.json is used here: they must agree."""
-        lowercase, strip_accents = config.get("do_lower_case", True), config.get("strip_accents")
-        expected = {"do_lower_case": lowercase, "tokenize_chinese_chars": config.get("tokenize_chinese_chars", True),
-                    "strip_accents": lowercase if strip_accents is None else strip_accents}
-        for name, value in actual.items():
-            if value != expected[name]:
-                self._reject(f"{_TOKENIZER}, which contradicts tokenizer.json", name, expected[name])
+        if tokenizer.padding_side != "right":
+            self._reject(_TOKENIZER if "padding_side" in config else "tokenizer.json", "padding_side", tokenizer.padding_side)

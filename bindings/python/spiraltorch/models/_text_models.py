@@ -14,11 +14,11 @@ from ..nn._operators.attention import attend, fused_attention
 from ..nn.activations import GELU, ReLU, SiLU
 from ..nn.module import Module
 from ._source import Source
-from ._tokenization import read_tokenizer
+from ._tokenization import read_tokenizer, tokenize
+from ._tokenizer_settings import TokenizerSettings
 from .family import Config, Family
 
 _GELU_FORMULAS = {"gelu": "none", "gelu_new": "tanh", "gelu_pytorch_tanh": "tanh", "gelu_fast": "tanh"}
-_WORDPIECE_TOKENIZERS = (None, "BertTokenizer", "BertTokenizerFast", "DistilBertTokenizer", "DistilBertTokenizerFast")
 
 
 class TextModel(Family):
@@ -27,18 +27,23 @@ class TextModel(Family):
     _tokenizer: typing.Any = None
     _tokenizer_file: pathlib.Path | None = None
     _tokenizer_options: typing.Mapping[str, typing.Any] = {}
+    _st_invalid_settings: typing.Sequence[str] = ()  # of the tokenizer
     _st_reads_wordpieces = False  # whether a vocab.txt can replace tokenizer.json
 
-    def take_companions(self, source: Source) -> None:
-        """Locate the model's tokenizer.json or vocab.txt, if it has one."""
-        self._tokenizer_file = source.path("tokenizer.json", is_needed=False)
-        if self._tokenizer_file is not None or not self._st_reads_wordpieces:
-            return
-        options = source.json("tokenizer_config.json", is_needed=False)
-        if options.get("tokenizer_class", self.config.get("tokenizer_class")) in _WORDPIECE_TOKENIZERS:
-            self._tokenizer_file = source.path("vocab.txt", is_needed=False)
-        if self._tokenizer_file is not None:
-            self._tokenizer_options = {**options, "added_tokens": source.json("added_tokens.json", is_needed=False)}
+    @property
+    def _st_vocabulary(self) -> int:
+        """The number of token embeddings."""
+        raise NotImplementedError
+
+    def _st_read_tokenizer(self, source: Source, warns: bool) -> TokenizerSettings:
+        """Locate the model's tokenizer.json or vocab.txt, if it has one, and read its settings."""
+        settings = TokenizerSettings(source, self.config, self._st_vocabulary, self._st_reads_wordpieces, warns)
+        self._tokenizer_file, self._tokenizer_options, self._st_invalid_settings = settings.file, settings.options, settings.invalid
+        return settings
+
+    def _st_encoding(self, *texts: str, **options: bool) -> typing.Any:
+        """The tokenizer's encoding of a text or a pair."""
+        return tokenize(self.tokenizer, *texts, splits_special=bool(self._tokenizer_options.get("split_special_tokens")), **options)
 
     def __getstate__(self) -> dict[str, typing.Any]:
         """Drop a tokenizer that was read from a file, because not every tokenizer can be pickled. The copy reads the file again."""
@@ -46,19 +51,21 @@ class TextModel(Family):
 
     @property
     def tokenizer(self) -> typing.Any:
-        """The tokenizer from the model's tokenizer.json, with padding and truncation disabled. You may assign another one.
+        """The tokenizer from the model's tokenizer.json and its settings, with padding and truncation disabled. You may assign another one.
 
-        Raises FileNotFoundError if the model has no tokenizer.json.
+        Raises FileNotFoundError if the model has no tokenizer.json, and ValueError if that or a setting is invalid.
         """
         if self._tokenizer is None:
             if self._tokenizer_file is None:
                 raise FileNotFoundError("the model has no tokenizer.json; give lists of tokens, or assign to model.tokenizer")
+            if self._st_invalid_settings:
+                raise ValueError(f"the model's tokenizer has {self._st_invalid_settings[0]}; expected true or false")
             self._tokenizer = read_tokenizer(self._tokenizer_file, self._tokenizer_options)
         return self._tokenizer
 
     @tokenizer.setter
     def tokenizer(self, tokenizer: object) -> None:
-        self._tokenizer, self._tokenizer_file = tokenizer, None
+        self._tokenizer, self._tokenizer_file, self._tokenizer_options = tokenizer, None, {}
 
 
 def tokens_of(name: str, given: object, vocabulary: int, max_length: int) -> Tensor:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 from typing import Any, Callable, Mapping, Sequence
 
 from ._source import package
@@ -12,13 +13,16 @@ _REPLACEMENT = "\ufffd"
 _CHARACTERS_PER_TOKEN = 8  # a first estimate; English has about 4
 # Cutting a text changes only the tokens near the cut. WordPiece reaches farthest: a word of over 100 characters becomes one [UNK].
 _MARGIN = 128
+_REPLACEABLE = ("added_tokens", "normalizer", "pre_tokenizer", "post_processor")  # entries of a tokenizer.json
 
 
-def _wordpiece(vocabulary: str, options: Mapping[str, Any]) -> dict[str, Any]:
+def wordpiece_document(vocabulary: str, options: Mapping[str, Any]) -> dict[str, Any]:
     """The tokenizer.json that is equivalent to BERT's vocab.txt and tokenizer_config.json."""
     ids = {word: number for number, word in enumerate(vocabulary.removesuffix("\n").split("\n"))}
     names = {role: token_text(options.get(f"{role}_token")) or f"[{role.upper()}]" for role in ("pad", "unk", "cls", "sep", "mask")}
-    added = {**{name: ids[name] for name in names.values() if name in ids}, **options.get("added_tokens", {})}
+    added = {name: ids[name] for name in names.values() if name in ids}
+    if isinstance(options.get("added_tokens"), dict):  # the content of added_tokens.json, in the pickles of earlier releases
+        added.update(options["added_tokens"])
     return {"version": "1.0",
             "added_tokens": [{"id": number, "content": name, "special": name in names.values(), "normalized": name not in names.values(),
                               "single_word": False, "lstrip": False, "rstrip": False}
@@ -39,17 +43,27 @@ def token_text(entry: object) -> str | None:
     return text if isinstance(text, str) else None
 
 
-def read_tokenizer(path: pathlib.Path, options: Mapping[str, Any]) -> Any:
-    """Read a tokenizer. Padding and truncation are disabled.
+def _edited_document(path: pathlib.Path, options: Mapping[str, Any]) -> dict[str, Any]:
+    text = path.read_text(encoding="utf-8")
+    document = wordpiece_document(text, options) if path.name == "vocab.txt" else json.loads(text)
+    replaced = {name: options[name] for name in _REPLACEABLE if name in options}
+    if isinstance(replaced.get("added_tokens"), dict):  # wordpiece_document has added them
+        del replaced["added_tokens"]
+    if path.name != "vocab.txt" and "unk_token" in options:
+        replaced["model"] = {**document["model"], "unk_token": options["unk_token"]}
+    return {**document, **replaced}
 
-    options: for a vocab.txt, the entries of tokenizer_config.json. For a tokenizer.json, entries that replace its own.
+
+def read_tokenizer(path: pathlib.Path, options: Mapping[str, Any]) -> Any:
+    """Read a tokenizer.json or a vocab.txt. Padding and truncation are disabled.
+
+    options: entries that replace those of the tokenizer.json, and WordPiece's "unk_token". For a vocab.txt, also the tokens and the
+        normalization settings of tokenizer_config.json. With "split_special_tokens", also pass `splits_special` to tokenize.
     """
     tokenizers = package("tokenizers", "tokenizers", "a text")
     try:
-        if path.name == "vocab.txt":
-            tokenizer = tokenizers.Tokenizer.from_str(json.dumps(_wordpiece(path.read_text(encoding="utf-8"), options)))
-        elif options:
-            tokenizer = tokenizers.Tokenizer.from_str(json.dumps({**json.loads(path.read_bytes()), **options}))
+        if options or path.name == "vocab.txt":
+            tokenizer = tokenizers.Tokenizer.from_str(json.dumps(_edited_document(path, options)))
         else:
             tokenizer = tokenizers.Tokenizer.from_file(str(path))
         if hasattr(tokenizer, "compile"):  # from version 1.0 on
@@ -59,12 +73,22 @@ def read_tokenizer(path: pathlib.Path, options: Mapping[str, Any]) -> Any:
         raise ValueError(f"{path}: is not a readable tokenizer: {error}") from None
     tokenizer.no_padding()
     tokenizer.no_truncation()
+    if options.get("split_special_tokens"):
+        tokenizer.encode_special_tokens = True
     return tokenizer
 
 
-def tokenize(tokenizer: Any, *texts: str, **options: bool) -> Any:
-    """Return the encoding of a text or a pair. Some defects of a tokenizer's file, such as a missing [UNK], appear only here."""
+def tokenize(tokenizer: Any, *texts: str, splits_special: bool = False, **options: bool) -> Any:
+    """Return the encoding of a text or a pair. Some defects of a tokenizer's file, such as a missing [UNK], appear only here.
+
+    splits_special: whether special tokens inside a text count as ordinary text. Before tokenizers 1.0, read_tokenizer sets this instead.
+    """
+    is_compiled = type(tokenizer).__name__ == "CompiledTokenizer"  # from version 1.0 on
+    if is_compiled and splits_special:
+        options["encode_special_tokens"] = True
     try:
+        if is_compiled and len(texts) == 2:
+            return tokenizer.encode(texts, **options)
         return tokenizer.encode(*texts, **options)
     except Exception as error:
         if type(error) is not Exception:  # tokenizers before 1.0 raises plain Exception
@@ -75,6 +99,16 @@ def tokenize(tokenizer: Any, *texts: str, **options: bool) -> Any:
 def well_formed(text: str) -> str:
     """Replace lone surrogates, as in JSON that was cut inside an emoji, with U+FFFD. Tokenizers reject them."""
     return text if text.isascii() else text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
+
+
+def lowercased(text: str, kept: Sequence[str]) -> str:
+    """Lowercase a text, except for the tokens in `kept`, such as [SEP]."""
+    present = sorted((token for token in kept if token in text), key=len, reverse=True)
+    if not present:
+        return text.lower()
+    parts = re.split(f"({'|'.join(map(re.escape, present))})", text)
+    parts[::2] = [part.lower() for part in parts[::2]]
+    return "".join(parts)
 
 
 def encode_start(encode: Callable[[str], Sequence[int]], text: str, limit: int, side: str = "right") -> tuple[str, Sequence[int]]:

@@ -15,9 +15,8 @@ from ._generation import Generation
 from ._prefix_cache import PrefixCache
 from ._reply import Reply, ReplyStream
 from ._source import Source
-from ._special_tokens import SpecialTokens
 from ._text_models import TextModel, tokens_of
-from ._tokenization import Detokenizer, encode_start, tokenize
+from ._tokenization import Detokenizer, encode_start
 
 __all__ = ["Decoder"]
 
@@ -94,10 +93,6 @@ class Decoder(TextModel):
         """The most tokens that a prompt and its continuation may have together."""
         raise NotImplementedError
 
-    @property
-    def _st_vocabulary(self) -> int:
-        raise NotImplementedError
-
     def _st_positions(self, positions: Any) -> Tensor:
         """Encode an int64 array of positions on the CPU, for `_st_decode`."""
         return _wrap(positions)
@@ -111,19 +106,15 @@ class Decoder(TextModel):
 
     def take_companions(self, source: Source) -> None:
         """Locate the tokenizer, and read the chat templates, the special tokens and the tokens that end a text."""
-        super().take_companions(source)
-        config = source.json("tokenizer_config.json", is_needed=False, warns=False)
-        self._st_named_templates = _chat_template.read_templates(source, config)
+        tokenizer = self._st_read_tokenizer(source, warns=False)  # the cache of an earlier release may lack tokenizer_config.json
+        self._st_named_templates = _chat_template.read_templates(source, tokenizer.config)
         self.chat_template = self._st_named_templates.get("default")
-        special = SpecialTokens(source, config, self.config)
-        self._special_tokens = special.named
-        added, is_changed = special.merge(self._tokenizer_file, self._st_vocabulary)
-        if is_changed:
-            self._tokenizer_options = {"added_tokens": added}
+        self._special_tokens = tokenizer.named
+
         warns = self.config.get("model_type") != "gpt2"  # 0.3.0 did not cache this file for GPT-2
         ends = source.json("generation_config.json", is_needed=False, warns=warns).get("eos_token_id")
         ends = ends if isinstance(ends, list) else [ends]
-        ends += [token.get("id") for token in added if token["content"] == special.named.get("eos_token")]
+        ends += [token for text, token in tokenizer.ids.items() if text == tokenizer.named.get("eos_token")]
         self.end_tokens = list(dict.fromkeys(token for token in ends if isinstance(token, int)))
 
     def forward(self, input_ids: ArrayLike, cache: Cache | None = None) -> Tensor:
@@ -212,7 +203,7 @@ class Decoder(TextModel):
     def _st_prompt(self, text: str | list[int], **options: bool) -> list[int]:
         """The tokens of a prompt. Those of a text that is too long are incomplete, but still exceed the context."""
         if isinstance(text, str):
-            text = list(encode_start(lambda part: tokenize(self.tokenizer, part, **options).ids, text, self.context_length)[1])
+            text = list(encode_start(lambda part: self._st_encoding(part, **options).ids, text, self.context_length)[1])
         if not text and self.config.get("bos_token_id", self._st_default_marker) is None:
             raise ValueError("text: is empty, and the model has no bos_token_id to start from")
         return list(text) or [self.config.count("bos_token_id", self._st_default_marker or 0, 1 << 24, 0)]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import functools
 import itertools
+import operator
 import sys
 import warnings
 from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Sequence
@@ -15,10 +16,10 @@ from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ..nn._state_dict import MissingAndUnexpected, WithOptionalChildren
 from ..nn.activations import Dropout
-from ._sentence_settings import SentenceSettings
+from ._sentence_settings import SentenceSettings, applies_to_rerank
 from ._source import Source
 from ._text_models import TextModel, attend_by_heads, tokens_of
-from ._tokenization import encode_start, tokenize, well_formed
+from ._tokenization import encode_start, lowercased, well_formed
 
 __all__ = ["Encoder"]
 
@@ -61,6 +62,11 @@ def _longest_first(lengths: Sequence[int], room: int) -> tuple[int, int]:
     return (longer, shorter) if lengths[0] > lengths[1] else (shorter, longer)
 
 
+def _common_length(first: Sequence[int], second: Sequence[int]) -> int:
+    """The length of the longest common prefix."""
+    return sum(1 for _ in itertools.takewhile(bool, map(operator.eq, first, second)))
+
+
 def _show_progress(done: int, total: int) -> None:
     print(f"\r[{'#' * (30 * done // total):30}] {done}/{total}", end="\n" * (done == total), file=sys.stderr, flush=True)
 
@@ -82,12 +88,13 @@ class Encoder(WithOptionalChildren, TextModel):
 
     max_tokens: the token limit of a sentence, or of a pair.
     truncation_side: "right" drops the end of a longer sentence, "left" its beginning.
-    lowers: whether texts are lowercased first.
+    lowers: whether texts are lowercased first, except for the special tokens in them.
     prompt: a string that is prepended to every text. `prompts` has the model's prompts by name.
     include_prompt: whether the prompt's tokens take part in pooling.
     pooling: "mean", "cls", "max", "mean_sqrt_len_tokens", "weightedmean" or "lasttoken". Several, as in "cls and max", are concatenated.
     truncate_dim: the number of leading dimensions to keep, or None for all.
     other_steps, unsupported_settings: the modules and settings of the model that are not implemented. embed raises if there are any.
+        rerank raises for those that would change its scores.
 
     labels: the names of the outputs of the classification head. It is empty if the model has none.
     """
@@ -107,6 +114,7 @@ class Encoder(WithOptionalChildren, TextModel):
     _st_head_weight = "classifier.weight"  # has a row for each label
     _padding_position: int | None = None  # if positions count from after this, and skip the token with this id
     _st_has_token_types = False
+    _st_verbatim_tokens: Sequence[str] = ()  # are not lowercased
 
     def _st_set_defaults(self) -> None:
         self.max_tokens, self.pooling, self.lowers = self._st_max_length, "mean", False
@@ -170,16 +178,26 @@ class Encoder(WithOptionalChildren, TextModel):
 
     def take_companions(self, source: Source) -> None:
         """Locate the tokenizer, and read the model's sentence-transformers settings."""
-        super().take_companions(source)
         settings = SentenceSettings(source)
+        tokenizer = self._st_read_tokenizer(source, warns=True)
+        settings.add_tokenizer(tokenizer)
+        self._st_verbatim_tokens = tokenizer.verbatim
+        if tokenizer.has_token_types is not None:
+            table = getattr(self.embeddings, "token_type_embeddings", None)
+            self._st_has_token_types = tokenizer.has_token_types and table is not None and table.num_embeddings > 1
+
         self.max_tokens = min(settings.max_tokens or self.max_tokens, self.max_tokens)
-        self.truncation_side, self.lowers = settings.truncation_side, settings.lowers
+        self.truncation_side, self.lowers = tokenizer.truncation_side, settings.lowers
         self.prompt, self.prompts, self.include_prompt = settings.prompt, settings.prompts, settings.include_prompt
         self.pooling, self.truncate_dim = settings.pooling, settings.truncate_dim
         self.other_steps, self.unsupported_settings = settings.other_steps, settings.unsupported
         self._score_activation = settings.score_activation
 
     # ---- tensors ----
+
+    @property
+    def _st_vocabulary(self) -> int:
+        return int(self.embeddings.word_embeddings.num_embeddings)
 
     @property
     def _st_max_length(self) -> int:
@@ -194,7 +212,7 @@ class Encoder(WithOptionalChildren, TextModel):
         return is_real.cumsum(-1) * is_real + self._padding_position
 
     def _tokens(self, name: str, given: object, limit: int) -> Tensor:
-        return tokens_of(name, given, self.embeddings.word_embeddings.num_embeddings, limit)
+        return tokens_of(name, given, self._st_vocabulary, limit)
 
     def forward(self, input_ids: ArrayLike, attention_mask: ArrayLike | None = None, token_type_ids: ArrayLike | None = None) -> Tensor:
         """Return the last hidden state, with shape (batch, sequence, hidden). All arguments have shape (batch, sequence).
@@ -265,6 +283,7 @@ class Encoder(WithOptionalChildren, TextModel):
         if isinstance(texts, str):
             return self.classify([texts], progress=progress)[0]
         self._st_check_head("classify")
+        self._st_check_inputs("classify", [])
         inputs = [self._st_pair(*text) if isinstance(text, (tuple, list)) and [isinstance(part, str) for part in text] == [True, True]
                   else self._st_single("texts", number, text, "") for number, text in enumerate(_listed("texts", texts))]
         logits, problem = self._st_text_logits("texts", inputs, progress), self.config.get("problem_type")
@@ -278,10 +297,11 @@ class Encoder(WithOptionalChildren, TextModel):
         The scores are those of sentence-transformers' ``CrossEncoder.predict``: logits or their sigmoids, as the model specifies. Select
         the best with spiraltorch.topk.
 
-        Raises ValueError unless the model has a classification head with one output.
+        Raises ValueError unless the model has a classification head with one output, or if it has a setting that is not implemented.
         """
         self._st_check_head("rerank")
         self._st_check_steps("rerank")
+        self._st_check_inputs("rerank", list(filter(applies_to_rerank, self.unsupported_settings)))
         if len(self.labels) != 1:
             raise ValueError(f"rerank: the model has {len(self.labels)} labels instead of one score; use classify with pairs of texts")
         nested = self.config.get("sentence_transformers")
@@ -307,14 +327,17 @@ class Encoder(WithOptionalChildren, TextModel):
         if self.other_steps:
             raise ValueError(f"{name}: the model's modules.json has {self.other_steps[0]!r:.80} as a further step, which is not supported")
 
-    def _st_check_settings(self) -> None:
-        self._st_check_steps("embed")
-        if self.unsupported_settings:
-            raise ValueError(f"embed: does not support {'; '.join(self.unsupported_settings)}; use sentence-transformers for this model")
-        if not set(str(self.pooling).split(" and ")) <= set(_POOLINGS):
-            raise ValueError(f"pooling: the model has {self.pooling!r}; the supported pooling modes are {', '.join(_POOLINGS)}")
+    def _st_check_inputs(self, name: str, unsupported: Sequence[str]) -> None:
+        if unsupported:
+            raise ValueError(f"{name}: does not support {'; '.join(unsupported)}; use sentence-transformers for this model")
         if self.truncation_side not in ("left", "right"):
             raise ValueError(f'truncation_side: the model has {self.truncation_side!r}; expected "left" or "right"')
+
+    def _st_check_settings(self) -> None:
+        self._st_check_steps("embed")
+        self._st_check_inputs("embed", self.unsupported_settings)
+        if not set(str(self.pooling).split(" and ")) <= set(_POOLINGS):
+            raise ValueError(f"pooling: the model has {self.pooling!r}; the supported pooling modes are {', '.join(_POOLINGS)}")
         if self.truncate_dim is not None and self.truncate_dim < 1:
             raise ValueError(f"truncate_dim: the model has {self.truncate_dim!r}; expected a positive integer or None")
 
@@ -322,8 +345,11 @@ class Encoder(WithOptionalChildren, TextModel):
     def _st_result_dtype(self) -> str:
         return "float64" if self.embeddings.LayerNorm.weight.dtype.name == "float64" else "float32"
 
+    def _st_lowered(self, text: str) -> str:
+        return lowercased(text, self._st_verbatim_tokens) if self.lowers else text
+
     def _st_tokenize(self, text: str) -> Any:
-        return tokenize(self.tokenizer, text.lower() if self.lowers else text).ids
+        return self._st_encoding(self._st_lowered(text)).ids
 
     def _st_start(self, text: str) -> tuple[str, Sequence[int]]:
         """As much of a text as truncation may keep, and its tokens."""
@@ -348,12 +374,26 @@ class Encoder(WithOptionalChildren, TextModel):
         start = kept if self.truncation_side == "left" else self.max_tokens - kept
         return _Input(numpy.delete(tokens, slice(start, start + excess)))
 
+    def _st_pair_positions(self, encoding: Any, singles: Sequence[Sequence[int]]) -> list[Any]:
+        """The positions of each text's own tokens in the encoding of a pair. singles: the tokens of each text by itself, with markers."""
+        if hasattr(encoding, "sequence_ids"):
+            return [numpy.flatnonzero([owner == number for owner in encoding.sequence_ids]) for number in (0, 1)]
+
+        # tokenizers 1.0 does not record them, so find out how many markers come before each text.
+        markers = self._st_encoding("", "").ids
+        starts = [_common_length(markers, self._st_encoding(*probe).ids) for probe in (("a", ""), ("", "a"))]
+        lengths = [len(tokens) - len(self._st_tokenize("")) for tokens in singles]
+        earlier, later = (0, 1) if starts[0] <= starts[1] else (1, 0)
+        starts[later] += lengths[earlier]
+        return [numpy.arange(start, start + length) for start, length in zip(starts, lengths, strict=True)]
+
     def _st_pair(self, first: str, second: str) -> _Input:
-        parts = [self._st_start(text)[0] for text in (first, second)]
-        encoding = tokenize(self.tokenizer, *(part.lower() if self.lowers else part for part in parts))
-        owners = numpy.array([-1 if owner is None else owner for owner in encoding.sequence_ids])
-        places = [numpy.flatnonzero(owners == owner) for owner in (0, 1)]
-        counts = _longest_first([len(own) for own in places], max(self.max_tokens - int((owners < 0).sum()), 0))
+        parts, singles = zip(*map(self._st_start, (first, second)), strict=True)
+        encoding = self._st_encoding(*map(self._st_lowered, parts))
+        places = self._st_pair_positions(encoding, singles)
+        lengths = [len(own) for own in places]
+        marker_count = len(encoding.ids) - sum(lengths)
+        counts = _longest_first(lengths, max(self.max_tokens - marker_count, 0))
         dropped = numpy.concatenate([own[:len(own) - count] if self.truncation_side == "left" else own[count:]
                                      for own, count in zip(places, counts, strict=True)])
         return _Input(numpy.delete(encoding.ids, dropped), numpy.delete(encoding.type_ids, dropped) if self._st_has_token_types else None)
