@@ -220,6 +220,26 @@ def test_pooling_is_not_guessed_offline(server, go_offline):
         model.embed([[1, 2]])
 
 
+def test_a_cached_bin_file_is_used_only_until_the_shards_are_reachable(server):
+    files, stale = server.commits[OLD], io.BytesIO()
+    state = st.models.Bert(CONFIG).state_dict()
+    st.save({name: st.zeros_like(weight) for name, weight in state.items()}, stale, format="pt")
+    files["pytorch_model.bin"] = stale.getvalue()
+    shard = files.pop("model.safetensors")
+    server.is_mirror = True  # so that the cache does not record the shards as absent
+    assert not st.models.load(NAME).embeddings.LayerNorm.weight.any()
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(constants, "HF_HUB_OFFLINE", True)
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")  # about other files that the mirror lacks
+            assert not st.models.load(NAME).embeddings.LayerNorm.weight.any()
+
+    files["1.safetensors"] = shard
+    files["model.safetensors.index.json"] = json.dumps({"weight_map": dict.fromkeys(state, "1.safetensors")}).encode()
+    assert st.models.load(NAME).embeddings.LayerNorm.weight.all()
+
+
 def fill_decoder_cache_as_0_3_0(server, family):
     """Request the files that 0.3.0 read."""
     config, weights = {**CONFIG, "model_type": family, "n_embd": 8, "n_head": 2, "n_layer": 1}, io.BytesIO()

@@ -20,6 +20,7 @@ from .._core.dtypes import DTypeLike, bfloat16, dtype_of, float16, float32
 from ..nn.parameter import unset_parameters
 from ._reply import Reply, ReplyStream
 from ._source import Source
+from ._weights import UNQUANTIZED_ADVICE
 from .bert import Bert, Roberta
 from .decoder import Decoder
 from .distilbert import DistilBert
@@ -52,14 +53,16 @@ def _family_of(config: typing.Mapping[str, typing.Any]) -> type[Family]:
 def load(name: str | os.PathLike[str], *, revision: str | None = None, device: DeviceLike = None, dtype: DTypeLike = None) -> typing.Any:
     """Load a pretrained Encoder, Decoder or ResNet, and return it in eval mode. Python code that ships with a model is never run.
 
-    name: a Hub name such as "distilbert/distilgpt2", which huggingface_hub downloads and caches; or a directory with config.json and either
-        model.safetensors, its shards, or pytorch_model.bin. A short name such as "all-MiniLM-L6-v2" is one of sentence-transformers.
+    name: a Hub name such as "distilbert/distilgpt2", which huggingface_hub downloads and caches; or a directory with config.json and the
+        weights. These are the first that exists of model.safetensors, its shards, pytorch_model.bin and its shards. A short name such as
+        "all-MiniLM-L6-v2" is one of sentence-transformers.
     revision: a branch, tag or commit on the Hub. It is resolved once, so all files come from the same commit.
     device: where the model is to compute, such as "wgpu" or "cuda". The default is that of ``get_default_device``.
     dtype: how a text model stores its matrices: float32 (the default), bfloat16 or float16. The last two halve the memory and
         speed up generation. Biases, normalizations, activations and the KV cache stay float32.
 
-    Raises OSError if a file is unavailable. Raises ValueError if the architecture is unsupported, or the weights do not match config.json.
+    Raises OSError if a file is unavailable. Raises ValueError if the architecture or a setting is unsupported, or if the weights are
+    quantized or do not match config.json.
     """
     matrices = dtype_of(dtype) or float32
     if matrices not in (float32, bfloat16, float16):
@@ -70,6 +73,7 @@ def load(name: str | os.PathLike[str], *, revision: str | None = None, device: D
     config = source.json("config.json")
     try:
         family = _family_of(config)
+        source.use_weights(config.get("transformers_weights"))
         with unset_parameters(), devices.CPU:
             model = family(Config(config))
     except (ValueError, MemoryError) as mistake:
@@ -77,7 +81,9 @@ def load(name: str | os.PathLike[str], *, revision: str | None = None, device: D
     if family is ResNet and matrices is not float32:
         raise ValueError(f"dtype: is {matrices}, which only text models support; leave it out")
     model.take_companions(source)  # before the weights, so that a cache with weights has every other file, too
-    weights = source.weights(matrices)
+
+    declares_quantization = bool(config.get("quantization_config"))
+    weights = source.weights(matrices, declares_quantization)
     try:
         with unset_parameters(), devices.CPU:
             model._st_adapt_to(weights)
@@ -85,7 +91,8 @@ def load(name: str | os.PathLike[str], *, revision: str | None = None, device: D
         if passed.missing_keys:
             raise ValueError(f"{passed.missing_keys[0]}: is missing")
     except ValueError as mistake:
-        raise ValueError(f"{source}: its weights are not those that config.json describes: {mistake}") from None
+        advice = f". It has a quantization_config, and {UNQUANTIZED_ADVICE}" if declares_quantization else ""
+        raise ValueError(f"{source}: its weights are not those that config.json describes: {mistake}{advice}") from None
     if passed.unexpected_keys:
         warnings.warn(f"{source}: {type(model).__name__} has no parameter for {', '.join(passed.unexpected_keys[:4])}"
                       f"{' and others' * (len(passed.unexpected_keys) > 4)}, which are left out", stacklevel=2)

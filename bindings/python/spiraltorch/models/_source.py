@@ -15,9 +15,10 @@ from .._core.dtypes import dtype, float32
 from .._io import shards
 from .._tensor.tensor import Tensor
 from ._hub import Snapshot
-from ._weights import read_weights
+from ._weights import read_weights, refuse_quantized
 
-_WEIGHTS = ("model.safetensors", "pytorch_model.bin", "model.safetensors.index.json")
+# In the order in which transformers looks for them. Saving a model does not delete the files of other formats.
+_WEIGHTS = ("model.safetensors", "model.safetensors.index.json", "pytorch_model.bin", "pytorch_model.bin.index.json")
 
 
 def package(name: str, installed_as: str, purpose: str) -> typing.Any:
@@ -34,6 +35,7 @@ class Source:
     def __init__(self, name: str | os.PathLike[str], revision: str | None = None) -> None:
         self.name, self.revision = os.fspath(name), revision
         self._skipped: set[str] = set()
+        self._weight_files: typing.Sequence[str] = _WEIGHTS
         folder = pathlib.Path(self.name).expanduser()
         self.folder = folder if self.name and folder.is_dir() else None
         if self.folder is None and folder.is_file():
@@ -55,7 +57,15 @@ class Source:
         return short if short.is_cached("config.json") or snapshot.download("config.json") is None else snapshot
 
     def _cached_weights(self) -> list[str]:
-        return [] if self.folder is not None else [file for file in _WEIGHTS if self._snapshot.is_cached(file)]
+        return [] if self.folder is not None else [file for file in self._weight_files if self._snapshot.is_cached(file)]
+
+    def use_weights(self, file: object) -> None:
+        """Take the weights from the file that "transformers_weights" of config.json names, unless that is None."""
+        if file is None:
+            return
+        if not isinstance(file, str) or not re.fullmatch(r"(\w[\w.-]*/)*\w[\w.-]*", file):
+            raise ValueError(f"transformers_weights is {file!r:.60}; expected the name of a file in the model's folder")
+        self._weight_files = [file]
 
     def path(self, file: str, is_needed: bool = True, warns: bool = True) -> pathlib.Path | None:
         """The path of one of the model's files, or None if it has no such file.
@@ -95,21 +105,32 @@ class Source:
             raise ValueError(f"{self.name}: {file} has no {kind.__name__}")
         return found
 
-    def weights(self, matrices: dtype = float32) -> dict[str, Tensor]:
-        """The model's tensors by name, with floating-point matrices in the given dtype."""
-        path = next(filter(None, map(self.path, self._cached_weights() or _WEIGHTS)), None)
-        if path is None:
-            raise FileNotFoundError(f"{self.name}: has neither {' nor '.join(_WEIGHTS)}")
-        if path.suffix != ".json":
-            return read_weights(path, matrices)
+    def _weights_path(self) -> pathlib.Path:
+        """The first of the possible files. A cached file is used before a better one only if the hub does not answer."""
+        cached = self._cached_weights()
+        for file in self._weight_files:
+            if path := self.path(file, is_needed=not cached or file in cached, warns=False):
+                return path
+        names = " nor ".join(self._weight_files)
+        raise FileNotFoundError(f"{self.name}: has {'neither' if len(self._weight_files) > 1 else 'no'} {names}")
+
+    def weights(self, matrices: dtype = float32, declares_quantization: bool = False) -> dict[str, Tensor]:
+        """The model's tensors by name, with floating-point matrices in the given dtype. Raises ValueError if they are quantized."""
+        path = self._weights_path()
 
         def read_shard(file: str) -> dict[str, Tensor]:
             shard = self.path(file)
             if shard is None:
                 raise FileNotFoundError(f"{self.name}: has no {file}, which {path.name} lists")
-            return read_weights(shard, matrices)
+            tensors = read_weights(shard, matrices)
+            refuse_quantized(tensors, declares_quantization)  # before the other shards are downloaded and widened
+            return tensors
 
+        weights = {} if path.suffix == ".json" else read_weights(path, matrices)
         try:
-            return shards.read(path.read_bytes(), read_shard)[0]
+            if path.suffix == ".json":
+                weights = shards.read(path.read_bytes(), read_shard)[0]
+            refuse_quantized(weights, declares_quantization)
         except ValueError as error:
             raise ValueError(f"{self.name}: {path.name}: {error}") from None
+        return weights

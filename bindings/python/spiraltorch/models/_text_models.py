@@ -89,6 +89,8 @@ def activation_of(config: Config, name: str, usual: str) -> Module:
 
 
 def heads_of(config: Config, name: str, width: int) -> int:
+    if config.get("num_attention_heads") is not None:  # transformers accepts this name in every family, and prefers it
+        name = "num_attention_heads"
     heads = config.count(name, 12)
     if width % heads:
         raise ValueError(f"{name} is {heads}; it must divide the hidden size, {width}")

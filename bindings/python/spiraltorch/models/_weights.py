@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Reads a file of weights, with its matrices in a given dtype."""
+"""Reads a file of weights, with its matrices in a given dtype, and recognizes quantized weights."""
 from __future__ import annotations
 
 import functools
 import pathlib
-from typing import Any, BinaryIO
+from typing import Any, BinaryIO, Mapping
 
 from .. import _engine
 from .._core.dtypes import dtype, float32
@@ -14,6 +14,8 @@ from .._tensor.ops import _empty
 from .._tensor.tensor import Tensor
 
 _PIECE = 1 << 18  # elements
+_BEYOND_FLOAT8 = (1 << 20) - 1  # the bits of a float32's mantissa that no FP8 format has
+UNQUANTIZED_ADVICE = "quantized checkpoints are not supported; load the checkpoint that is not quantized"
 
 
 def _converted(tensor: Tensor, matrices: dtype) -> Tensor:
@@ -38,6 +40,28 @@ def _read_narrow(matrices: dtype, file: BinaryIO, kind: str, shape: tuple[int, .
     for first in range(0, shape[0], step):
         matrix[first:first + step] = safetensors.read_tensor(file, kind, (min(step, shape[0] - first), shape[1])).to(matrices)
     return matrix
+
+
+def _fits_float8(weight: Tensor) -> bool:
+    """Reading widens FP8 to float32, so only the values show how a weight was stored."""
+    return not (weight.to(float32).numpy(force=True).view("u4") & _BEYOND_FLOAT8).any()
+
+
+def refuse_quantized(weights: Mapping[str, Tensor], is_declared: bool) -> None:
+    """Raise ValueError if a layer's matrix has codes instead of weights. is_declared: whether config.json has a quantization_config.
+
+    That entry is no proof, because it often stays in the config of a model that was dequantized. Nor is a layer's extra tensor, such as a
+    mask or a profiler's counter. Either of them counts only together with other evidence.
+    """
+    for name, tensor in weights.items():
+        layer, _, role = name.rpartition(".")
+        matrix = weights.get(f"{layer}.weight")
+        if role in ("weight", "qweight") and tensor.ndim >= 2 and not tensor.dtype.is_floating_point:
+            raise ValueError(f"{name} is {tensor.dtype}: {UNQUANTIZED_ADVICE}")
+        if role in ("weight", "bias") or matrix is None or matrix.ndim < 2:
+            continue
+        if (is_declared and "scale" in role) or (matrix.dtype.is_floating_point and _fits_float8(matrix)):
+            raise ValueError(f"{layer}.weight needs {name}: {UNQUANTIZED_ADVICE}")
 
 
 def read_weights(path: pathlib.Path, matrices: dtype) -> dict[str, Tensor]:

@@ -84,6 +84,7 @@ class Bert(Encoder):
         super().__init__(config)
         self.config.choice("position_embedding_type", "absolute", None)
         self.config.choice("is_decoder", False)
+        self.config.choice("is_causal", False, None)
         width = self.config.count("hidden_size", 768)
         self.embeddings = _Embeddings(self.config, width)
         layers = [_Layer(self.config, width) for _ in range(self.config.count("num_hidden_layers", 12, 256))]

@@ -9,6 +9,7 @@ from .._core.dtypes import ArrayLike, numpy
 from .._engine import sample
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
+from ..nn.linear import Linear
 from . import _chat_template
 from ._causal_attention import Attention, Batch, Cache, cached_length
 from ._generation import Generation
@@ -61,6 +62,7 @@ class Decoder(TextModel):
     _special_tokens: Mapping[str, str] = {}
     _st_default_marker: int | None = None  # the bos_token_id and eos_token_id of a config that lacks them
     _st_prefix_cache_bytes = 512 << 20
+    _st_embedding_names: Sequence[str] = ()  # of the token embeddings in checkpoints; the first is the model's own
 
     def __getstate__(self) -> dict[str, Any]:
         """Leave the prefix cache out of copies and pickles."""
@@ -103,6 +105,27 @@ class Decoder(TextModel):
 
     def _st_logits(self, hidden: Tensor) -> Tensor:
         raise NotImplementedError
+
+    def _st_add_output_layer(self, vocabulary: int, width: int) -> None:
+        """Give the model an output layer of its own, instead of its embeddings."""
+        self.lm_head: Linear | None = Linear(width, vocabulary, bias=False)
+
+    def _st_adapt_to(self, weights: Mapping[str, Tensor]) -> None:
+        """Untie the output layer if a checkpoint has one that differs from its embeddings. Training it leaves config.json as it was."""
+        head = weights.get("lm_head.weight")
+        table = next((weights[name] for name in self._st_embedding_names if name in weights), None)
+        if head is None or table is None or getattr(self, "lm_head", None) is not None:
+            return
+        if head.shape != table.shape or not head.equal(table):
+            self._st_add_output_layer(*self.get_parameter(self._st_embedding_names[0]).shape)
+            self.config["tie_word_embeddings"] = False
+
+    def _st_tied_weights(self, weights: Mapping[str, Tensor]) -> dict[str, Tensor]:
+        """The weights without a tied output layer. A checkpoint may have the shared matrix under either name, or under both."""
+        rest = dict(weights)
+        if "lm_head.weight" in rest:
+            rest.setdefault(self._st_embedding_names[0], rest.pop("lm_head.weight"))
+        return rest
 
     def take_companions(self, source: Source) -> None:
         """Locate the tokenizer, and read the chat templates, the special tokens and the tokens that end a text."""

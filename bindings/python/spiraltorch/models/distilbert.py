@@ -42,6 +42,7 @@ class DistilBert(Encoder):
 
     def __init__(self, config: Mapping[str, Any]) -> None:
         super().__init__(config)
+        self.config.choice("is_causal", False, None)
         width = self.config.count("dim", 768)
         renamed = Config(self.config, layer_norm_eps=1e-12, hidden_dropout_prob=self.config.share("dropout", 0.1))
         self.embeddings = _Embeddings(renamed, width, has_types=False)

@@ -82,18 +82,27 @@ class GPT2(Decoder):
     """The GPT-2 language model, for text generation. config has the entries of the model's config.json."""
 
     _st_default_marker = 50256
+    _st_embedding_names = ("transformer.wte.weight", "wte.weight")
+    _st_is_tied = True  # a subclass may have an lm_head for another purpose
 
     def __init__(self, config: typing.Mapping[str, typing.Any]) -> None:
         super().__init__(config)
-        for name, known in (("scale_attn_weights", True), ("scale_attn_by_inverse_layer_idx", False), ("add_cross_attention", False),
-                            ("tie_word_embeddings", True)):
+        for name, known in (("scale_attn_weights", True), ("scale_attn_by_inverse_layer_idx", False), ("add_cross_attention", False)):
             self.config.choice(name, known)
+        self.config.choice("is_causal", True, None)
         self.transformer = _Transformer(self.config)
+        if not self.config.choice("tie_word_embeddings", True, False):
+            self._st_add_output_layer(*self.transformer.wte.weight.shape)
+
+    def _st_add_output_layer(self, vocabulary: int, width: int) -> None:
+        super()._st_add_output_layer(vocabulary, width)
+        self._st_is_tied = False
 
     def own_weights(self, weights: dict[str, Tensor]) -> dict[str, Tensor]:
-        """Rename a checkpoint's weights for this module, and drop the causal masks and the tied output layer."""
-        return {"transformer." + name.removeprefix("transformer."): each for name, each in weights.items()
-                if not name.endswith((".attn.bias", ".attn.masked_bias")) and name != "lm_head.weight"}
+        """Rename a checkpoint's weights for this module, and drop the causal masks and a tied output layer."""
+        named = {name if name == "lm_head.weight" else "transformer." + name.removeprefix("transformer."): weight
+                 for name, weight in weights.items() if not name.endswith((".attn.bias", ".attn.masked_bias"))}
+        return self._st_tied_weights(named) if self._st_is_tied else named
 
     @property
     def context_length(self) -> int:
@@ -108,4 +117,6 @@ class GPT2(Decoder):
         return self.transformer.decode(tokens, attention)
 
     def _st_logits(self, hidden: Tensor) -> Tensor:
-        return linear(hidden, self.transformer.wte.weight)
+        if self._st_is_tied or self.lm_head is None:
+            return linear(hidden, self.transformer.wte.weight)
+        return typing.cast(Tensor, self.lm_head(hidden))

@@ -17,6 +17,8 @@ from .family import Config
 
 __all__ = ["Llama"]
 
+_DEFAULT_POSITIONS = {"llama": 2048, "mistral": 131072, "qwen2": 32768, "qwen3": 32768}
+
 
 def _head_width(config: Config) -> int:
     usual = 128 if config.get("model_type") == "qwen3" else config.count("hidden_size", 4096) // config.count("num_attention_heads", 32)
@@ -26,7 +28,7 @@ def _head_width(config: Config) -> int:
     return width
 
 
-def _frequencies(config: Config) -> Any:
+def _frequencies(config: Config, max_positions: int) -> Any:
     """The angle per position of each pair of features in rotary position embeddings (Su and others, 2021)."""
     given = config.get("rope_scaling") or config.get("rope_parameters") or {}
     if not isinstance(given, dict):
@@ -39,8 +41,11 @@ def _frequencies(config: Config) -> Any:
     if kind == "linear":
         frequencies /= rope.positive("factor", 1)
     elif kind == "llama3":  # slows the features that complete few turns in the original context, with a linear transition
-        turns = frequencies * rope.count("original_max_position_embeddings", 8192, 1 << 24) / (2 * math.pi)
-        kept = numpy.interp(turns, [rope.positive("low_freq_factor", 1), rope.positive("high_freq_factor", 4)], [0, 1])
+        inner = rope.count("original_max_position_embeddings", max_positions, 1 << 24)
+        original = config.count("original_max_position_embeddings", inner, 1 << 24)  # in transformers, the outer entry takes precedence
+        turns = frequencies * original / (2 * math.pi)
+        low = rope.positive("low_freq_factor", 1)
+        kept = numpy.interp(turns, [low, max(low, rope.positive("high_freq_factor", 4))], [0, 1])
         frequencies *= kept + (1 - kept) / rope.positive("factor", 8)
     return frequencies.astype("float32")
 
@@ -118,12 +123,16 @@ class Llama(Decoder):
     Sliding-window attention is not implemented, so the context length of a model that has it is its window.
     """
 
+    _st_embedding_names = ("model.embed_tokens.weight", "embed_tokens.weight")
+
     def __init__(self, config: Mapping[str, Any]) -> None:
         super().__init__(config)
         config = self.config
         kind = config.choice("model_type", "llama", "mistral", "qwen2", "qwen3")
+        config.choice("is_causal", True, None)
         width, vocabulary = config.count("hidden_size", 4096), config.count("vocab_size", 32000, 1 << 24)
-        self._frequencies, self._context_length = _frequencies(config), config.count("max_position_embeddings", 2048, 1 << 24)
+        self._context_length = config.count("max_position_embeddings", _DEFAULT_POSITIONS[kind], 1 << 24)
+        self._frequencies = _frequencies(config, self._context_length)
         if (kind == "mistral" or config.get("use_sliding_window")) and config.get("sliding_window", 4096) is not None:
             self._context_length = min(self._context_length, config.count("sliding_window", 4096, 1 << 24))
         layers = [_Layer(config, width) for _ in range(config.count("num_hidden_layers", 32, 256))]
@@ -142,9 +151,9 @@ class Llama(Decoder):
 
     def own_weights(self, weights: dict[str, Tensor]) -> dict[str, Tensor]:
         """Rename a checkpoint's weights for this module, and drop the rotary frequencies and a tied output layer."""
-        dropped = ("rotary_emb.inv_freq", "lm_head.weight") if self.lm_head is None else ("rotary_emb.inv_freq",)
-        return {f"model.{name}" if name.startswith(("embed_tokens.", "layers.", "norm.")) else name: weight
-                for name, weight in weights.items() if not name.endswith(dropped)}
+        named = {f"model.{name}" if name.startswith(("embed_tokens.", "layers.", "norm.")) else name: weight
+                 for name, weight in weights.items() if not name.endswith("rotary_emb.inv_freq")}
+        return self._st_tied_weights(named) if self.lm_head is None else named
 
     def _st_positions(self, positions: Any) -> Tensor:
         angles = positions.astype("float32")[:, None] * self._frequencies
