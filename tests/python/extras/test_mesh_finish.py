@@ -56,22 +56,21 @@ def exchange_on_all_links(agents, links):
 class Turns:
     """Runs threads one at a time, in the order of simulated time. They all begin at time 0."""
 
-    def __init__(self, clock, count, between):
-        self._clock, self._between, self._lock = clock, between, threading.Lock()
+    def __init__(self, clock, count):
+        self._clock, self._lock = clock, threading.Lock()
         self._running, self._waiting = count, []
 
     def sleep(self, seconds):
+        event = threading.Event()
         with self._lock:
-            turn = (self._clock.now + seconds, threading.Event())
-            heapq.heappush(self._waiting, turn)
+            heapq.heappush(self._waiting, (self._clock.now + seconds, event))
         self.leave()
-        assert turn[1].wait(900)
+        assert event.wait(900)
 
     def leave(self):
         with self._lock:
             self._running -= 1
             if self._running == 0 and self._waiting:
-                self._between()
                 self._clock.now, event = heapq.heappop(self._waiting)
                 self._running = 1
                 event.set()
@@ -85,7 +84,7 @@ def test_the_guides_loop_learns_all_classes_at_unequal_speeds(make, clock, name,
     (block,) = python_blocks(ROOT / "docs/guide/research.md", "Decentralized training")
     setup, loop = block.text.split("\nfor ")
     loop, ending = f"for {loop}".split("\nagent.settle")
-    examples, seconds_per_step, duration = (16, 16, 32), (0.02, 0.06, 0.03), 10
+    examples, seconds_per_step, duration = (16, 16, 32), (0.02, 0.06, 0.03), 6
 
     agents, sites = [], []
     for label, count in enumerate(examples):
@@ -100,13 +99,14 @@ def test_the_guides_loop_learns_all_classes_at_unequal_speeds(make, clock, name,
         exec(setup, site)
         agents.append(site["agent"])
         sites.append(site)
-    turns = Turns(clock, len(sites), lambda: exchange_on_all_links(agents, 2))
+    turns = Turns(clock, len(sites))
 
     def train(site, seconds):
         jitter = random.Random(seconds)
 
         def read_clock():
             turns.sleep(seconds * jitter.uniform(0.9, 1.1))
+            exchange_on_all_links(agents, 2)  # the network is fast, however busy this machine is
             return clock.now
 
         try:
