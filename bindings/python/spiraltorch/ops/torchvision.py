@@ -14,6 +14,8 @@ from .._core.dtypes import int64
 from .._core.errors import ArgumentError
 from .._core.placement import downloaded
 from .._tensor import functions as T
+from .._tensor.operators.narrow_integers import widened
+from .._tensor.operators.primitives import float_dtype
 from .._tensor.tensor import Tensor
 from ..nn._operators.arguments import check_axes, per_channel, rounds_once
 from ..nn._operators.linear import embedding_bag
@@ -44,7 +46,8 @@ def nms(dets: Tensor, scores: Tensor, iou_threshold: float) -> Tensor:
     """Return the indices of the boxes that non-maximum suppression keeps, by decreasing score. `dets` has the shape (boxes, 4)."""
     if dets.shape[1:] != (4,) or scores.shape != dets.shape[:1]:
         raise ArgumentError(f"boxes, scores: have the shapes {dets._shape} and {scores._shape}; expected (N, 4) and (N,)")
-    boxes, remaining = downloaded("nms", dets.detach()), downloaded("nms", scores.detach()).argsort(descending=True, stable=True)
+    boxes = widened(downloaded("nms", dets.detach()))
+    remaining = downloaded("nms", scores.detach()).argsort(descending=True, stable=True)
     kept = [remaining[:0]]
     while len(remaining):
         block, rest = remaining[:_NMS_BLOCK], remaining[_NMS_BLOCK:]
@@ -103,7 +106,7 @@ def _corners(x: Tensor, rois: Tensor, scale: float) -> Tensor:
     rois = typing.cast(Tensor, downloaded("RoI pooling", rois.detach()))
     if not (rois.isfinite().all() and ((rois[:, 0] >= 0) & (rois[:, 0] < len(x))).all()):
         raise ArgumentError(f"boxes: each row must have the index of one of the {len(x)} images, and finite coordinates")
-    return (rois.to(x.dtype) * scale).T[[2, 4, 1, 3]].unflatten(0, (2, 2))
+    return (rois.to(float_dtype(x)) * scale).T[[2, 4, 1, 3]].unflatten(0, (2, 2))
 
 
 def _rounded(at: Tensor) -> Tensor:
@@ -214,7 +217,7 @@ def deform_conv2d(input: Tensor, weight: Tensor, offset: Tensor, mask: Tensor, b
     for name, given, count in [("offset", offset, 2), ("mask", mask, 1)][:1 + use_mask]:
         if given._shape != (expected := (batch, count * offset_groups * taps, rows, columns)):
             raise ArgumentError(f"{name}: has shape {given._shape}; expected {expected}")
-    steps = functools.partial(T.arange, dtype=input.dtype, device=input.device)
+    steps = functools.partial(T.arange, dtype=float_dtype(input), device=input.device)
     down, right = offset.reshape(batch, offset_groups, 1, *kernel, 2, rows, columns).unbind(5)
     y = down + (steps(kernel[0])[:, None, None, None] * dilation_h + steps(rows)[:, None] * stride_h - pad_h)
     x = right + (steps(kernel[1])[:, None, None] * dilation_w + steps(columns) * stride_w - pad_w)

@@ -18,6 +18,7 @@ from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
 from ..._core.untracked import untracked_number
 from ..ops import Tensor, _wrap as _from_numpy_result
+from .narrow_integers import widened
 from .primitives import COMPLEX, HALVES, MAX, MEAN, MIN, SUM, Dims, Number, axes_of, computing_dtype, float_dtype, real_only
 from .reductions import reduced_count
 from .table import op
@@ -204,7 +205,7 @@ def norm(x: Tensor, p: typing.Any = "fro", dim: Dims = None, keepdim: bool = Fal
 @op()
 def dist(x: Tensor, other: Tensor, p: Number = 2) -> Tensor:
     """Return the p-norm of ``x - other``."""
-    return (x - other).norm(p)
+    return (widened(x) - widened(other)).norm(p)
 
 
 @op(inplace=True)

@@ -13,6 +13,7 @@ from . import lapack
 from .factorizations import linalg_op
 from .joining import cat
 from .lapack import LinAlgError, check_matrices
+from .narrow_integers import widened, widened_factor
 from .primitives import Dims, Number, integers
 from .table import op
 
@@ -148,6 +149,7 @@ def multi_dot(tensors: typing.Sequence[Tensor]) -> Tensor:
     if len(tensors) < 2 or any(each.ndim != 2 for each in tensors[1:-1]) or not {tensors[0].ndim, tensors[-1].ndim} <= {1, 2}:
         raise ArgumentError(f"tensors: expected two or more matrices, but the shapes are {[each._shape for each in tensors]}")
     sizes = [math.prod(tensors[0]._shape[:-1]), *(each._shape[0] for each in tensors[1:]), math.prod(tensors[-1]._shape[1:])]
+    factors = [widened_factor(each, each, *tensors) for each in tensors]
 
     @functools.cache
     def best(first: int, end: int) -> tuple[int, int]:
@@ -157,7 +159,7 @@ def multi_dot(tensors: typing.Sequence[Tensor]) -> Tensor:
 
     def product(first: int, end: int) -> Tensor:
         at = best(first, end)[1]
-        return tensors[first] if at == first else product(first, at) @ product(at, end)
+        return factors[first] if at == first else product(first, at) @ product(at, end)
 
     return product(0, len(tensors))
 
@@ -165,7 +167,7 @@ def multi_dot(tensors: typing.Sequence[Tensor]) -> Tensor:
 @op(module="linalg")
 def vecdot(x: Tensor, y: Tensor, *, dim: int = -1) -> Tensor:
     """Return the dot products of the vectors along `dim`, with `x` conjugated. The other axes broadcast."""
-    return (x.conj() * y).sum(dim)
+    return (widened(x).conj() * widened(y)).sum(dim)
 
 
 @op(module="linalg")

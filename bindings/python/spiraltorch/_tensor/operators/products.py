@@ -6,6 +6,7 @@ import functools
 import typing
 
 from ... import _engine
+from ..._core.dtypes import OF_ARRAYS, float64, numpy, real_array
 from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
 from .. import ops
@@ -13,6 +14,7 @@ from ..ops import Tensor
 from .complex_numbers import complex_
 from .einsum import tensordot
 from .joining import stack
+from .narrow_integers import widened, widened_factor
 from .primitives import COMPLEX, HALVES, Number, computing_dtype, elementwise, promoted
 from .shapes import broadcast_shapes, broadcast_tensors
 from .table import op
@@ -49,16 +51,30 @@ def _matrix_product(a: Tensor, b: Tensor) -> Tensor:
     return sum(blocks, next(blocks)).to(kind)
 
 
+def as_factor(other: typing.Any, x: Tensor) -> Tensor:
+    """Return an array or a list as a tensor for a product with x. It takes the dtype of x, but floats beside integers follow NumPy."""
+    if isinstance(other, Tensor) and other.dtype._category > max(x.dtype._category, 1):
+        return other
+    if isinstance(other, Tensor) or x.dtype._category >= 2:
+        return ops._cast(other, x.dtype)
+
+    array = real_array(other)
+    if array.dtype.kind != "f":
+        return ops._wrap(array, x.dtype)
+    return ops._wrap(array, OF_ARRAYS.get(numpy.result_type(x._kind, array.dtype), float64))
+
+
 @op()
 def matmul(x: Tensor, other: Tensor) -> Tensor:
     """Return the matrix product over the last two axes, broadcasting the batch axes.
 
     A vector counts as a row if it is the first argument, and as a column if it is the second.
+    An array or a list takes the dtype of the tensor, but a product of an integer tensor and floats has NumPy's dtype.
     """
     if not isinstance(other, Tensor):
         if getattr(other, "is_sparse", False):
             return other.__rmatmul__(x)
-        other = ops._cast(other, x.dtype)
+        other = as_factor(other, x)
     left, right = x._shape, other._shape
     if not left or not right:
         raise ArgumentError("matmul: a scalar has no axis to multiply along; use *")
@@ -86,6 +102,7 @@ def _check_axes(name: str, *tensors: tuple[Tensor, int]) -> None:
 @op()
 def mv(x: Tensor, vec: Tensor) -> Tensor:
     """Return the product of a matrix and a vector."""
+    vec = as_factor(vec, x) if isinstance(vec, (list, tuple)) else vec
     _check_axes("mv", (x, 2), (vec, 1))
     return matmul(x, vec)
 
@@ -93,6 +110,7 @@ def mv(x: Tensor, vec: Tensor) -> Tensor:
 @op(keywords={"other": "tensor"})
 def dot(x: Tensor, tensor: Tensor) -> Tensor:
     """Return the dot product of two vectors."""
+    tensor = as_factor(tensor, x) if isinstance(tensor, (list, tuple)) else tensor
     _check_axes("dot", (x, 1), (tensor, 1))
     return matmul(x, tensor)
 
@@ -122,7 +140,7 @@ def _accumulated(x: Tensor, multiply: typing.Callable[[Tensor, Tensor], Tensor],
     if a._kind in HALVES and b._kind == a._kind:  # round only once: the product may overflow 16 bits, or nearly cancel x
         result = _accumulated(x.to(computing_dtype(x.dtype)), multiply, a.float(), b, beta, alpha)
         return result.to(a.dtype if beta == 0 else promoted(x, a))
-    product = multiply(a, b)
+    product = multiply(a if beta == 0 else widened_factor(a, b, x), b)
     if broadcast_shapes(x._shape, product._shape) != product._shape:
         raise ArgumentError(f"input: has shape {x._shape}, which does not broadcast to the product's shape {product._shape}")
     category = promoted(x, product)._category
@@ -130,7 +148,9 @@ def _accumulated(x: Tensor, multiply: typing.Callable[[Tensor, Tensor], Tensor],
         beta, alpha = (bool(beta), bool(alpha)) if category == 0 else (int(beta), int(alpha))
     if beta == 0:
         return product * alpha
-    return elementwise("add_scaled", x if beta == 1 else x * beta, product, alpha)
+    if beta != 1:
+        x = widened_factor(x, beta, product) * beta
+    return elementwise("add_scaled", x, product, alpha)
 
 
 def _with_leading_factors(function: _Function) -> _Function:
@@ -223,6 +243,8 @@ def cdist(x1: Tensor, x2: Tensor, p: Number = 2.0, compute_mode: str = "use_mm_f
     modes["use_mm_for_euclid_dist_if_necessary"] = max(x1._shape[-2], x2._shape[-2]) > 25
     if compute_mode not in modes:
         raise ArgumentError(f"compute_mode: {compute_mode!r}; expected one of {', '.join(modes)}")
+
+    x1, x2 = widened(x1), widened(x2)
     if p == 2 and modes[compute_mode]:
         squares = x1.square().sum(-1, True) + x2.square().sum(-1).unsqueeze(-2) - 2 * (x1 @ x2.mT)
         is_zero = squares <= 0

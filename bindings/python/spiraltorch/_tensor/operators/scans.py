@@ -9,6 +9,7 @@ from ..._core.errors import ArgumentError
 from ..._engine import TopK
 from ..ops import Tensor
 from .joining import cat
+from .narrow_integers import widened
 from .primitives import ARGMAX, ARGMIN, HALVES, LOGSUMEXP, PROD, SUM, Dims, Number, Tensors, along, computing_dtype, integers, promoted
 from .table import op
 
@@ -106,6 +107,8 @@ def _derivative(y: Tensor, axis: int, spacing: typing.Any, edge_order: int) -> T
     count = y._shape[axis]
     if count <= edge_order:
         raise ArgumentError(f"gradient: axis {axis} has {count} elements, but edge_order={edge_order} needs at least {edge_order + 1}")
+    if y._kind == "uint8":  # beside other dtypes, PyTorch accepts narrow coordinates, and wraps around
+        spacing = widened(spacing)
     y = y * 1.0
     if y._kind in HALVES:  # round only once, because the slopes nearly cancel
         if not isinstance(spacing, Tensor):

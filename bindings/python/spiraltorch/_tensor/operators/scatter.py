@@ -14,6 +14,7 @@ from ..._core.grad_mode import tracks_grad
 from .. import indexing
 from ..ops import Tensor
 from .joining import cat
+from .narrow_integers import widened
 from .primitives import MAX, MIN, PROD, SET, SUM, Operand, along, as_tensor, elementwise, positions
 from .shapes import broadcast_shapes, broadcast_tensors
 from .table import op
@@ -225,7 +226,7 @@ def scatter_reduce(x: Tensor, dim: int, index: Tensor, src: Tensor, reduce: str,
 def index_add(x: Tensor, dim: int, index: Tensor, source: Tensor, *, alpha: Operand = 1, _in_place: bool = False) -> Tensor:
     """Return a copy with ``alpha * source.select(dim, i)`` added at position ``index[i]`` of axis `dim`."""
     put, rows = _index_arguments(x, dim, index)
-    return _shaped_like(x, put(rows, source if alpha == 1 else source * alpha, SUM, _in_place))
+    return _shaped_like(x, put(rows, source if alpha == 1 else widened(source) * alpha, SUM, _in_place))
 
 
 @_updating

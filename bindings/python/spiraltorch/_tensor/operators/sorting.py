@@ -15,7 +15,8 @@ from ..._inputs.table_defaults import ALL_AXES, LOWER, warn_of_defaults
 from ..._engine import TopK
 from .. import ops, views
 from ..ops import Tensor
-from .primitives import MAX, Number, Operand, along, as_tensor, elementwise, operands, positions, promoted
+from .narrow_integers import widened
+from .primitives import MAX, Number, Operand, along, as_tensor, computing_dtype, elementwise, float_dtype, operands, positions, promoted
 from .reductions import with_values
 from .table import op, result_type, wrap_operand
 
@@ -380,7 +381,9 @@ def bincount(x: Tensor, weights: Tensor | None = None, minlength: int = 0) -> Te
 
     kind = int64 if weights is None or not len(x) else weights.dtype if weights._kind == "float32" else float64
     counts = x.new_zeros(max(int(x.max()) + 1 if len(x) else 0, minlength), dtype=kind)
-    return counts.index_add_(0, x, x.new_ones(()) if weights is None else untracked_array(weights, "weights", "to learn it, use index_add"))
+    if weights is None:
+        return counts.index_add_(0, x, x.new_ones(()))
+    return counts.index_add_(0, x, untracked_array(weights, "weights", "to learn it, use index_add").to(kind))
 
 
 def _bin_range(x: Tensor, low: Number, high: Number, margin: float) -> tuple[float, float]:
@@ -392,6 +395,26 @@ def _bin_range(x: Tensor, low: Number, high: Number, margin: float) -> tuple[flo
     return (low - margin, high + margin) if low == high else (low, high)
 
 
+def _count_dtype(x: Tensor, weight: Tensor | None = None) -> dtype:
+    """Return the dtype of a histogram's counts. It is that of x, as in PyTorch, unless that would lose fractions or soon wrap around."""
+    if x.dtype._category > 1:
+        return x.dtype
+    if weight is not None and weight.dtype._category > 1:
+        return computing_dtype(weight.real.dtype)
+    return int32 if x.dtype is int32 else int64
+
+
+def _equal_bins(x: Tensor, low: float, high: float, bins: int) -> Tensor:
+    """Return the edges of equal bins: PyTorch's for floats, and NumPy's, in float64, for integers."""
+    steps = positions(bins + 1).double()
+    if x.dtype._category > 1:
+        return as_tensor(low, float64).lerp(as_tensor(high, float64), steps / bins).to(x.dtype)
+
+    edges = steps * ((high - low) / bins) + low
+    edges[-1] = float(high)
+    return edges
+
+
 @op()
 def histc(x: Tensor, bins: int = 100, min: Number = 0, max: Number = 0) -> Tensor:
     """Count the elements in `bins` equal intervals from `min` to `max`. If these are equal, the range is that of the data."""
@@ -400,7 +423,7 @@ def histc(x: Tensor, bins: int = 100, min: Number = 0, max: Number = 0) -> Tenso
 
     low, high = _bin_range(x.data, min, max, 1)
     inside = x.data[(x >= low) & (x <= high)].double()
-    return ((inside - low) * bins / (high - low)).long().clamp(max=bins - 1).bincount(minlength=bins).to(x.dtype)
+    return ((inside - low) * bins / (high - low)).long().clamp(max=bins - 1).bincount(minlength=bins).to(_count_dtype(x))
 
 
 @op()
@@ -409,7 +432,7 @@ def histogram(x: Tensor, bins: typing.Any = 100, *, range: typing.Sequence[float
     """Return the counts, or the sums of `weight`, in each bin, and the edges of the bins. The last bin includes its right edge.
 
     `bins` is a tensor of edges, or the number of equal bins in `range`, which defaults to that of the data. `density` scales the result
-    to an integral of 1.
+    to an integral of 1. Equal bins of integers have float64 edges.
     """
     values, edges = x.data.flatten(), bins.clone() if isinstance(bins, Tensor) else None
     if edges is None:
@@ -417,9 +440,15 @@ def histogram(x: Tensor, bins: typing.Any = 100, *, range: typing.Sequence[float
             raise ArgumentError(f"bins: {bins}; it must be at least 1")
         first, last = range if range is not None else (0, 0 if len(values) else 1)
         low, high = _bin_range(values if range is None else values[:0], first, last, 0.5)
-        edges = as_tensor(low, float64).lerp(as_tensor(high, float64), positions(bins + 1).double() / bins).to(x.dtype)
+        edges = _equal_bins(x, low, high, bins)
 
-    inside = (values >= edges[0]) & (values <= edges[-1])
+    inside = (values >= edges[:1]) & (values <= edges[-1:])  # a scalar would take the dtype of the values
     places = (searchsorted(edges, values[inside], right=True) - 1).clamp(max=len(edges) - 2)
-    counts = places.bincount(None if weight is None else weight.flatten()[inside], len(edges) - 1).to(x.dtype)
-    return _Histogram(counts / counts.sum() / edges.diff() if density else counts, edges)
+    counts = places.bincount(None if weight is None else weight.flatten()[inside], len(edges) - 1).to(_count_dtype(x, weight))
+    if not density:
+        return _Histogram(counts, edges)
+
+    widths = widened(edges).diff()
+    if x.dtype._category < 2 and not isinstance(bins, Tensor):  # the float64 edges of integers do not widen the density
+        widths = widths.to(float_dtype(counts))
+    return _Histogram(counts / counts.sum() / widths, edges)

@@ -13,6 +13,7 @@ from ..ops import Tensor
 from .complex_numbers import view_as_real
 from .fourier import FFT, IFFT, IRFFT, RFFT, resized, transform
 from .joining import cat
+from .narrow_integers import widened
 from .primitives import COMPLEX, positions
 from .table import op
 
@@ -100,7 +101,7 @@ def stft(x: Tensor, n_fft: int, hop_length: int | None = None, win_length: int |
     x = _padded(x, n_fft // 2, pad_mode) if center else x
     if n_fft > x._shape[-1]:
         raise ArgumentError(f"n_fft: {n_fft} is more than the {x._shape[-1]} samples of the signal")
-    frames = x._unfold(x.ndim - 1, n_fft, hop) * window
+    frames = x._unfold(x.ndim - 1, n_fft, hop) * widened(window)
     is_onesided = frames._kind not in COMPLEX if onesided is None else onesided
     result = transform(RFFT if is_onesided else FFT, frames, None, -1, "ortho" if normalized else None).mT
     return view_as_real(result) if return_complex is False else result

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import typing
 
-from .. import indexing, ops, views
+from .. import indexing, views
 from ..ops import Tensor
 from .binary import power as raise_to
 from .primitives import Operand, binary_function, elementwise, in_place
-from .products import matmul
+from .products import as_factor, matmul
 from .table import op
 from .unary import absolute, neg
 
@@ -79,7 +79,7 @@ def __matmul__(x: Tensor, other: Tensor) -> Tensor:
 
 @op(function=False)
 def __rmatmul__(x: Tensor, other: Operand) -> Tensor:
-    return matmul(ops._cast(other, x.dtype), x)
+    return matmul(as_factor(other, x), x)
 
 
 @op(function=False)

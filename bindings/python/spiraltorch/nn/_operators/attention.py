@@ -10,6 +10,7 @@ from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
 from ..._core.untracked import untracked_number
 from ..._tensor import ops
+from ..._tensor.operators.narrow_integers import widened
 from ..._tensor.operators.primitives import positions
 from ..._tensor.random import next_dropout_seed, source_of
 from ..._tensor.tensor import Tensor
@@ -128,6 +129,8 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
         found = fused_attention(_with_heads(query), _with_heads(key), _with_heads(value), attn_mask, scale=scale, dropout_p=dropout_p,
                                 diagonal=_first_position(queries, keys) if is_causal else None)
         return found if query.ndim == 4 else found.reshape(*query._shape[:-1], -1)
+
+    query = widened(query)
     if has_stored_mask:  # this saves a copy of the scores
         query, scale = query * _scale_of(query, scale), 1
     if enable_gqa:

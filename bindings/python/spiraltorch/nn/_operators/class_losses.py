@@ -9,6 +9,7 @@ from ..._core import torch_mode
 from ..._core.dtypes import int64
 from ..._core.errors import ArgumentBoundsError, ArgumentError, BoundsError
 from ..._tensor import functions as T, ops
+from ..._tensor.operators.narrow_integers import widened
 from ..._tensor.operators.primitives import as_tensor, positions
 from ..._tensor.replay import is_recording
 from ..._tensor.tensor import Tensor
@@ -105,7 +106,7 @@ def nll_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_aver
     reduction = reduction_of(reduction, size_average, reduce)
     labels = _labels(target, ignore_index)
     check_labels(labels)
-    return _of_labels(_batched(x), labels, weight, reduction)
+    return _of_labels(_batched(widened(x)), labels, weight, reduction)
 
 
 @functional
@@ -137,7 +138,7 @@ def linear_cross_entropy(x: Tensor, linear_weight: Tensor, target: Tensor, *, li
                          weight: OptionalTensor = None, reduction: str = "mean", ignore_index: int | None = None,
                          label_smoothing: float = 0.0) -> Tensor:
     """Return ``cross_entropy`` of the logits of a linear layer. `linear_weight` has the shape (classes, ..., in_features)."""
-    logits = linear(x, linear_weight.flatten(0, -2), None if linear_bias is None else linear_bias.reshape(-1))
+    logits = linear(widened(x), linear_weight.flatten(0, -2), None if linear_bias is None else linear_bias.reshape(-1))
     return cross_entropy(logits.unflatten(-1, linear_weight._shape[:-1]), target, weight, None,
                          -100 if ignore_index is None else ignore_index, None, reduction, label_smoothing)
 
@@ -182,7 +183,7 @@ def ctc_loss(log_probs: Tensor, targets: Tensor, input_lengths: Tensor | Sizes, 
     As in PyTorch, the gradient is that for the logits of a ``log_softmax``, which is what `log_probs` must come from.
     """
     check_axes("log_probs", log_probs, 2, 3)
-    logs = log_probs if log_probs.ndim == 3 else log_probs.unsqueeze(1)
+    logs = widened(log_probs if log_probs.ndim == 3 else log_probs.unsqueeze(1))
     steps, lengths = (as_tensor(each, int64).reshape(-1) for each in (input_lengths, target_lengths))
     if not len(steps) == len(lengths) == logs._shape[1] or steps.max() > len(logs) or steps.minimum(lengths).min() < 0:
         raise ArgumentError(f"input_lengths, target_lengths: expected {logs._shape[1]} lengths each, and at most {len(logs)} time steps")

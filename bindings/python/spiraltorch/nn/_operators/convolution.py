@@ -14,6 +14,7 @@ from ... import _engine
 from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
 from ..._tensor import ops
+from ..._tensor.operators.narrow_integers import widened_factor
 from ..._tensor.operators.primitives import SUM, positions
 from ..._tensor.tensor import Tensor
 from .arguments import FUSED, OptionalTensor, Shape, Sizes, check_axes, functional, one_of, per_axis, per_channel, rounds_once
@@ -114,7 +115,7 @@ def _convolution(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Sizes,
         if dims == 1:
             return _fused(x.unsqueeze(2), weight.unsqueeze(2), bias, (step, *steps), [(0, 0), *margins], (1, *apart), groups).squeeze(2)
         return _fused(x, weight, bias, steps, margins, apart, groups)
-    windows = _windows(padded(x, margins), kernel, steps, apart)
+    windows = _windows(padded(widened_factor(x, weight, bias), margins), kernel, steps, apart)
     sizes, depth = windows._shape[-dims:], math.prod(weight._shape[1:])
     columns = windows.reshape(len(x), groups, depth, math.prod(sizes))
     result = (weight.reshape(groups, outputs // groups, depth) @ columns).reshape(len(x), outputs, *sizes)
@@ -162,7 +163,7 @@ def _transposed(x: Tensor, weight: Tensor, bias: OptionalTensor, stride: Sizes, 
     is_uniform = dims == 2 and apart == (1, 1) and all(a == b for a, b in (steps, around, more))
     if is_uniform and x._kind in FUSED and (groups == 1 or (x.numel() and more[0] < steps[0])):
         return ops._run(ops._CONV_TRANSPOSE2D, x, weight, bias, integers=(steps[0], around[0], more[0], groups))
-    rows = x.reshape(len(x), groups, inputs // groups, math.prod(x._shape[2:]))
+    rows = widened_factor(x, weight, bias).reshape(len(x), groups, inputs // groups, math.prod(x._shape[2:]))
     columns = weight.reshape(groups, inputs // groups, math.prod(weight._shape[1:])).mT @ rows
     sizes = [(size - 1) * step + span for size, step, span in zip(x._shape[2:], steps, _spans(kernel, apart), strict=True)]
     whole = _overlap_added(columns, (len(x), outputs, *sizes), kernel, steps, apart)

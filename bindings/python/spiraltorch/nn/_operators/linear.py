@@ -7,9 +7,11 @@ import math
 import typing
 
 from ... import _engine
+from ..._core.dtypes import can_cast
 from ..._core.errors import ArgumentBoundsError, ArgumentError
 from ..._core.grad_mode import no_grad, tracks_grad
 from ..._tensor import functions as T, ops
+from ..._tensor.operators.narrow_integers import widened_factor
 from ..._tensor.operators.primitives import MAX, SUM, positions
 from ..._tensor.operators.table import op
 from ..._tensor.tensor import Tensor
@@ -24,7 +26,7 @@ def linear(x: Tensor, weight: Tensor, bias: OptionalTensor = None) -> Tensor:
     if getattr(x, "_kind", "float32") in FUSED and weight.ndim == 2:
         return ops._run(ops._LINEAR, x, weight, bias)
     check_axes("weight", weight, 1, 2)
-    return x @ weight.t() if bias is None else x @ weight.t() + bias
+    return x @ weight.t() if bias is None else widened_factor(x, weight, bias) @ weight.t() + bias
 
 
 @functional
@@ -35,8 +37,9 @@ def bilinear(input1: Tensor, input2: Tensor, weight: Tensor, bias: OptionalTenso
     if input1._shape[:-1] != input2._shape[:-1] or weight._shape[1:] != input1._shape[-1:] + input2._shape[-1:]:
         raise ArgumentError(f"weight: has shape {weight._shape}, which does not fit inputs of shapes {input1._shape} and {input2._shape}")
 
-    maps = linear(input2, weight.flatten(0, 1)).unflatten(-1, weight._shape[:2])
-    result = (maps * input1.unsqueeze(-2)).sum(-1, dtype=maps.dtype)
+    maps = linear(widened_factor(input2, weight, input1, bias), weight.flatten(0, 1)).unflatten(-1, weight._shape[:2])
+    terms = maps * input1.unsqueeze(-2)
+    result = terms.sum(-1, dtype=maps.dtype if can_cast(terms.dtype, maps.dtype) else terms.dtype)
     return result if bias is None else result + bias
 
 

@@ -6,13 +6,13 @@
 from __future__ import annotations
 
 import math
-import warnings
 from itertools import zip_longest
 
-from ..._core.errors import ArgumentError
+from ..._core.errors import ArgumentError, warn_caller
 from ..._core.untracked import untracked_number
 from ..._tensor import ops
 from ..._tensor.operators.joining import stack
+from ..._tensor.operators.narrow_integers import never_wraps, widened
 from ..._tensor.operators.primitives import elementwise, operands
 from ..._tensor.tensor import Tensor
 from .activations import logsigmoid
@@ -80,7 +80,7 @@ def _errors(x: Tensor, target: Tensor) -> Tensor:
     """Return ``x - target``. Different shapes are broadcast, with a warning."""
     target = target if isinstance(target, Tensor) else operands((x, target))[1]
     if x._shape != target._shape:
-        warnings.warn(f"target: has shape {target._shape}, and x {x._shape}; they are broadcast, which is usually a mistake", stacklevel=5)
+        warn_caller(f"target: has shape {target._shape}, and x {x._shape}; they are broadcast, which is usually a mistake")
     return x - target
 
 
@@ -95,6 +95,8 @@ def mse_loss(x: Tensor, target: Tensor, size_average: bool | None = None, reduce
     reduction = reduction_of(reduction, size_average, reduce)
     if reduction == "mean" and weight is None and x._shape == target._shape and x.numel():
         return ops._run(ops._MEAN_SQUARED_ERROR, x, target)
+    if weight is None:  # with a weight, PyTorch accepts narrow integers, and wraps around
+        x, target = widened(x), widened(target)
     return _weighted(_errors(x, target).square(), weight, reduction)
 
 
@@ -103,7 +105,10 @@ def mse_loss(x: Tensor, target: Tensor, size_average: bool | None = None, reduce
 def l1_loss(x: Tensor, target: Tensor, size_average: bool | None = None, reduce: bool | None = None, reduction: str = "mean",
             weight: OptionalTensor = None) -> Tensor:
     """Return the absolute error ``abs(x - target)``, averaged by default. Shapes and `weight` are as in ``mse_loss``."""
-    return _weighted(_errors(x, target).abs(), weight, reduction_of(reduction, size_average, reduce))
+    reduction = reduction_of(reduction, size_average, reduce)
+    if reduction == "mean" and weight is None:  # otherwise PyTorch accepts narrow integers, and wraps around
+        x, target = widened(x), widened(target)
+    return _weighted(_errors(x, target).abs(), weight, reduction)
 
 
 @functional
@@ -116,9 +121,10 @@ def smooth_l1_loss(x: Tensor, target: Tensor, size_average: bool | None = None, 
     """
     if beta < 0:
         raise ArgumentError(f"beta: {beta}; it must be at least 0")
-    errors = _errors(x, target)
-    loss = reduced(elementwise("huber", errors, beta) if beta else errors.abs(), reduction, size_average, reduce)
-    return loss if beta in (0, 1) else loss / beta
+    if beta == 0:
+        return l1_loss(x, target, size_average, reduce, reduction)
+    loss = reduced(elementwise("huber", _errors(widened(x), widened(target)), beta), reduction, size_average, reduce)
+    return loss if beta == 1 else loss / beta
 
 
 @functional
@@ -127,10 +133,11 @@ def huber_loss(x: Tensor, target: Tensor, reduction: str = "mean", delta: float 
     """Return the Huber loss, which is `delta` times ``smooth_l1_loss`` with ``beta=delta``."""
     if delta <= 0:
         raise ArgumentError(f"delta: {delta}; it must be positive")
-    return reduced(elementwise("huber", _errors(x, target), delta), reduction)
+    return reduced(elementwise("huber", _errors(widened(x), widened(target)), delta), reduction)
 
 
 @functional
+@never_wraps
 @rounds_once
 def binary_cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_average: bool | None = None,
                          reduce: bool | None = None, reduction: str = "mean") -> Tensor:
@@ -170,11 +177,14 @@ def binary_cross_entropy_with_logits(x: Tensor, target: Tensor, weight: Optional
         return ops._run(ops._BINARY_CROSS_ENTROPY, x, target)
     check_target(x, target)
     _check_broadcasts(x, weight=weight, pos_weight=pos_weight)
+    if min(x.dtype._category, target.dtype._category) < 2:  # PyTorch accepts integers only as weights
+        x, target, pos_weight = widened(x), widened(target), widened(pos_weight)
     each = (1 - target) * x - (logsigmoid(x) if pos_weight is None else logsigmoid(x) * ((pos_weight - 1) * target + 1))
     return reduced(each if weight is None else each * weight, reduction)
 
 
 @functional
+@never_wraps
 @rounds_once
 def soft_margin_loss(x: Tensor, target: Tensor, size_average: bool | None = None, reduce: bool | None = None,
                      reduction: str = "mean") -> Tensor:
@@ -184,6 +194,7 @@ def soft_margin_loss(x: Tensor, target: Tensor, size_average: bool | None = None
 
 
 @functional
+@never_wraps
 @rounds_once
 def multilabel_soft_margin_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_average: bool | None = None,
                                 reduce: bool | None = None, reduction: str = "mean") -> Tensor:
@@ -193,6 +204,7 @@ def multilabel_soft_margin_loss(x: Tensor, target: Tensor, weight: OptionalTenso
 
 
 @functional
+@never_wraps
 @rounds_once
 def kl_div(x: Tensor, target: Tensor, size_average: bool | None = None, reduce: bool | None = None, reduction: str = "mean",
            log_target: bool = False) -> Tensor:
@@ -229,7 +241,9 @@ def gaussian_nll_loss(x: Tensor, target: Tensor, var: Tensor | float, full: bool
 
     `var` broadcasts to `x`, or lacks its last axis. Variances below `eps` count as `eps`. `full` adds the constant ``log(2 pi) / 2``.
     """
-    variance = var if isinstance(var, Tensor) else x.new_full((), var)
+    if isinstance(var, int) or (isinstance(var, Tensor) and var.dtype._category < 2):
+        x, target = widened(x), widened(target)  # beside floating-point variances, PyTorch accepts narrow integers, and wraps around
+    variance = var if isinstance(var, Tensor) else ops._as_float(x).new_full((), var)
     eps = untracked_number(eps, "eps")
     if (variance < 0).any():
         raise ArgumentError("var: has a negative element; give variances")

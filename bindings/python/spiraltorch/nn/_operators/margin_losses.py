@@ -6,6 +6,7 @@ import typing
 
 from ... import _engine
 from ..._core.errors import ArgumentError
+from ..._tensor.operators.narrow_integers import widened
 from ..._tensor.operators.primitives import MAX
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, check_axes, functional, rounds_once
@@ -30,7 +31,10 @@ def margin_ranking_loss(input1: Tensor, input2: Tensor, target: Tensor, margin: 
 def hinge_embedding_loss(x: Tensor, target: Tensor, margin: float = 1.0, size_average: bool | None = None, reduce: bool | None = None,
                          reduction: str = "mean") -> Tensor:
     """Return the distance `x` where `target` is 1, and ``max(0, margin - x)`` where it is -1."""
-    return reduced(x.where(target != -1, 0) + (margin - x).clamp(min=0).where(target != 1, 0), reduction, size_average, reduce)
+    reduction = reduction_of(reduction, size_average, reduce)
+    if reduction == "mean":  # otherwise PyTorch accepts narrow integers, and wraps around
+        x = widened(x)
+    return reduced(x.where(target != -1, 0) + (margin - x).clamp(min=0).where(target != 1, 0), reduction)
 
 
 @functional
@@ -81,7 +85,7 @@ def multi_margin_loss(x: Tensor, target: Tensor, p: int = 1, margin: float = 1.0
     """
     check_axes("x", x, 0, 1, 2)
     check_labels(target)
-    rows, labels = x if x.ndim == 2 else x.reshape(1, -1), target.reshape(-1, 1)
+    rows, labels = widened(x if x.ndim == 2 else x.reshape(1, -1)), target.reshape(-1, 1)
     if len(labels) != len(rows) or p not in (1, 2):
         raise ArgumentError(f"target, p: expected {len(rows)} labels and a power of 1 or 2, but got {len(labels)} and {p}")
     each = ((margin - _engine.take_along(rows, 1, labels) + rows).relu()**p).scatter(1, labels, 0.0).mean(1)
@@ -101,7 +105,7 @@ def multilabel_margin_loss(x: Tensor, target: Tensor, size_average: bool | None 
     check_labels(target)
     if x.ndim == 2:
         check_target(x, target)
-    rows = x if x.ndim == 2 else x.reshape(1, -1)
+    rows = widened(x if x.ndim == 2 else x.reshape(1, -1))
     labels = target.reshape(rows._shape)
     is_listed = (labels < 0).cumsum(1) == 0
     labels = labels.where(is_listed, 0)

@@ -11,6 +11,7 @@ from ..._core.errors import ArgumentError
 from ..._core.grad_mode import no_grad, tracks_grad
 from ..._core.untracked import untracked_array, untracked_number
 from ..._tensor import ops
+from ..._tensor.operators.narrow_integers import widened
 from ..._tensor.operators.primitives import COMPLEX, Dims, computing_dtype, elementwise
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, Shape, Sizes, functional, per_channel, rounds_once
@@ -43,7 +44,7 @@ def _normalized_rows(operation: int, x: Tensor, eps: float, *weights: OptionalTe
     """Apply a layer norm or an RMS norm over the last axis. The kernels reject a negative `eps`, which PyTorch accepts."""
     if x._kind not in COMPLEX and eps >= 0:
         return ops._run(operation, x, *weights, numbers=(untracked_number(eps, "eps"),))
-    x = x - x.mean(-1, True) if operation == ops._LAYER_NORM else x
+    x = x - x.mean(-1, True) if operation == ops._LAYER_NORM else widened(x)
     return _affine(x * (x.square().mean(-1, True) + eps).rsqrt(), *(*weights, None, None)[:2])
 
 
@@ -165,7 +166,7 @@ def local_response_norm(x: Tensor, size: int, alpha: float = 1e-4, beta: float =
         raise ArgumentError(f"x: has shape {x._shape}; expected (batch, channels, ...) with at least 3 axes")
     if not x.numel():
         return x
-    means = avg_pool2d(padded(x.square().flatten(2), [(size // 2, (size - 1) // 2), (0, 0)]), (size, 1), 1)
+    means = avg_pool2d(padded(widened(x).square().flatten(2), [(size // 2, (size - 1) // 2), (0, 0)]), (size, 1), 1)
     return x / (means.reshape(x._shape) * alpha + k)**beta
 
 

@@ -15,6 +15,7 @@ from ..._core.dtypes import dtype, float32, float64, int64, numpy, uint8
 from ..._core.errors import ArgumentError, DtypeError
 from ..._tensor import functions as T
 from ..._tensor.fallback import on_host, to_device
+from ..._tensor.operators.narrow_integers import widened
 from ..._tensor.operators.primitives import elementwise, positions
 from ..._tensor.tensor import Tensor
 from .activations import hardtanh
@@ -254,7 +255,7 @@ def grid_sample(x: Tensor, grid: Tensor, mode: str = "bilinear", padding_mode: s
     sizes, dims = x._shape[2:], x.ndim - 2
     if grid.ndim != x.ndim or (len(grid), grid._shape[-1]) != (len(x), dims) or 0 in sizes:
         raise ArgumentError(f"grid: has shape {grid._shape}; for a non-empty x of shape {x._shape}, expected ({len(x)}, ..., {dims})")
-    points = grid.flatten(1, -2).unsqueeze(1)
+    points = widened(grid).flatten(1, -2).unsqueeze(1)
     axes = [_grid_taps(points[..., dims - 1 - dim], size, mode, padding_mode, bool(align_corners)) for dim, size in enumerate(sizes)]
     planes, total = padded(x, [(1, 1)] * dims).flatten(2), None
     for (at, weights), *others in itertools.product(*axes):
@@ -275,9 +276,9 @@ def affine_grid(theta: Tensor, size: typing.Sequence[int], align_corners: bool |
     dims = len(size) - 2
     if dims not in (2, 3) or theta._shape != (size[0], dims, dims + 1) or min(size[2:]) < 1:
         raise ArgumentError(f"theta: has shape {theta._shape}; expected (batch, 2, 3) or (batch, 3, 4), to match the size {tuple(size)}")
-    maps = theta.reshape(size[0], *[1] * dims, dims, dims + 1)
+    maps = widened(theta).reshape(size[0], *[1] * dims, dims, dims + 1)
     grid = maps[..., dims]
     for axis, count in enumerate(reversed(size[2:])):
-        at = (2 * positions(count, axis + 1) + 1 - count).to(theta.dtype) / max(count - 1 if align_corners else count, 1)
+        at = (2 * positions(count, axis + 1) + 1 - count).to(maps.dtype) / max(count - 1 if align_corners else count, 1)
         grid = grid + maps[..., axis] * at
     return grid

@@ -7,6 +7,7 @@ import typing
 from ..._core.errors import ArgumentError
 from ..._core.exports import set_module
 from ..._tensor.operators.primitives import computing_dtype
+from ..._tensor.ops import _as_float
 from ..._tensor.tensor import Tensor
 from . import normalization, padding, resampling
 from .arguments import OptionalTensor, Sizes, check_axes, functional
@@ -54,6 +55,7 @@ def grid_sampler_3d(x: Tensor, grid: Tensor, interpolation_mode: int, padding_mo
 
 def _statistics(x: Tensor, axes: tuple[int, ...], keepdim: bool, eps: float) -> tuple[Tensor, Tensor]:
     """Return the mean and the reciprocal standard deviation."""
+    x = _as_float(x)
     wide = x.to(computing_dtype(x.dtype))
     return wide.mean(axes, keepdim).to(x.dtype), (wide.var(axes, False, keepdim) + eps).rsqrt().to(x.dtype)
 

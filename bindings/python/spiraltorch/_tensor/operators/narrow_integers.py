@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Keeps narrow integers from wrapping around on the way to a wide result. In uint8, the 10 - 12 of a distance would count as 254.
+
+They become int64, because float32 would round large ones. This is only for calls that PyTorch rejects. If it answers, its result is kept,
+even a wrapped one. A result that is itself narrow wraps around too.
+"""
+from __future__ import annotations
+
+import functools
+import typing
+
+from ..ops import Tensor
+from .primitives import NARROW_RANGES, Operand, promoted
+
+_Function = typing.TypeVar("_Function", bound=typing.Callable[..., typing.Any])
+_Argument = typing.TypeVar("_Argument")
+_NARROW = frozenset(("bool", *NARROW_RANGES))
+
+
+def widened(x: _Argument) -> _Argument:
+    """Return a tensor of bools or narrow integers as int64, and anything else as it is."""
+    if getattr(x, "_kind", "") not in _NARROW:
+        return x
+    return typing.cast(_Argument, typing.cast(Tensor, x).long())
+
+
+def widened_factor(x: Tensor, other: Operand, *later: Tensor | None) -> Tensor:
+    """Return x as int64 if its product with `other` would be narrow, but one of the `later` operands makes the result wide."""
+    if getattr(x, "_kind", "") not in _NARROW or promoted(x, other).name not in _NARROW:
+        return x
+    result = promoted(x, other, *(each for each in later if each is not None))
+    return x if result.name in _NARROW else x.long()
+
+
+def never_wraps(function: _Function) -> _Function:
+    """Make a composed operator get int64 in place of each narrow argument."""
+    @functools.wraps(function)
+    def call(*args: typing.Any, **keywords: typing.Any) -> typing.Any:
+        for each in (*args, *keywords.values()) if keywords else args:
+            if getattr(each, "_kind", "") in _NARROW:
+                return function(*map(widened, args), **{name: widened(value) for name, value in keywords.items()})
+        return function(*args, **keywords)
+
+    return typing.cast(_Function, call)
