@@ -58,6 +58,7 @@ def main():
     parser.add_argument("--update", action="store_true", help="rewrite the list for these operators")
     options = parser.parse_args()
     warnings.simplefilter("ignore")
+    warnings.simplefilter("error", spiraltorch.ArgumentWarning)
     calls.array_of = lambda tensor: tensor.numpy()  # detach() would copy, and so hide shared memory
     folder, overrides = run.recordings(), run.recorded_tolerances()["overrides"]
     index = json.loads((folder / "index.json").read_text(encoding="utf-8"))

@@ -8,7 +8,7 @@ import typing
 from ... import _engine
 from ..._core import dtypes
 from ..._core.dtypes import OF_CODES, bfloat16, dtype, float16, float32, float64, iinfo, numpy, real_array
-from ..._core.errors import DtypeError, warn_caller
+from ..._core.errors import ArgumentWarning, DtypeError, warn_caller
 from ..._engine import ELEMENTWISE, is_recording
 from .. import ops
 from ..ops import Tensor
@@ -182,6 +182,21 @@ def in_floats(function: typing.Callable[..., Tensor], *given: object) -> Tensor:
     """Call a composition with its operands as tensors of one floating-point dtype, and round only its result."""
     kind = float_dtype(*given)
     return ops._cast(function(*(as_tensor(each, computing_dtype(kind)) for each in given)), kind)
+
+
+def warn_of_truncation(name: str, source: object, kind: dtype) -> None:
+    """Warn if a tensor or an array loses fractions or imaginary parts as `kind`. Only dtypes decide, so that no GPU is waited for."""
+    if isinstance(source, Tensor):
+        category = source.dtype._category
+    elif isinstance(source, numpy.ndarray):
+        category = {"f": 2, "c": 3}.get(source.dtype.kind, 0)
+    else:
+        return
+
+    if category > kind._category and category >= 2:
+        lost = "imaginary parts" if category == 3 else "fractions"
+        warn_caller(f"{name}: has {source.dtype}, so its {lost} are dropped to make it {kind}; convert it first if that is intended, "
+                    "or else use a wider dtype for the result", ArgumentWarning)
 
 
 def real_only(name: str, x: Tensor) -> Tensor:

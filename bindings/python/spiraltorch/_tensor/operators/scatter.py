@@ -15,7 +15,7 @@ from .. import indexing
 from ..ops import Tensor
 from .joining import cat
 from .narrow_integers import widened
-from .primitives import MAX, MIN, PROD, SET, SUM, Operand, along, as_tensor, elementwise, positions
+from .primitives import MAX, MIN, PROD, SET, SUM, Operand, along, as_tensor, elementwise, positions, warn_of_truncation
 from .shapes import broadcast_shapes, broadcast_tensors
 from .table import op
 
@@ -199,6 +199,7 @@ def scatter(x: Tensor, dim: int, index: Tensor, src: typing.Any = None, *, value
     """
     if (src is None) == (value is None) or reduce not in (None, "add", "multiply"):
         raise ArgumentError(f'scatter: needs either src or value, and reduce None, "add" or "multiply" (it is {reduce!r})')
+    warn_of_truncation("src", src, x.dtype)
     put, rows, values = _scatter_arguments(x, dim, index, value if src is None else src)
     if reduce == "multiply" and tracks_grad(x, values):
         result = _shaped_like(x, _combine(put, rows, as_tensor(values, x.dtype), "prod", True))
@@ -209,6 +210,7 @@ def scatter(x: Tensor, dim: int, index: Tensor, src: typing.Any = None, *, value
 @_updating
 def scatter_add(x: Tensor, dim: int, index: Tensor, src: Tensor, *, _in_place: bool = False) -> Tensor:
     """Return a copy with `src` added at the positions `index` along `dim`."""
+    warn_of_truncation("src", src, x.dtype)
     put, rows, values = _scatter_arguments(x, dim, index, src)
     return _shaped_like(x, put(rows, values, SUM, _in_place))
 
@@ -219,12 +221,14 @@ def scatter_reduce(x: Tensor, dim: int, index: Tensor, src: Tensor, reduce: str,
 
     The position's own element takes part if `include_self` is set.
     """
+    warn_of_truncation("src", src, x.dtype)
     return _shaped_like(x, _combine(*_scatter_arguments(x, dim, index, src), reduce, include_self))
 
 
 @_updating
 def index_add(x: Tensor, dim: int, index: Tensor, source: Tensor, *, alpha: Operand = 1, _in_place: bool = False) -> Tensor:
     """Return a copy with ``alpha * source.select(dim, i)`` added at position ``index[i]`` of axis `dim`."""
+    warn_of_truncation("source", source, x.dtype)
     put, rows = _index_arguments(x, dim, index)
     return _shaped_like(x, put(rows, source if alpha == 1 else widened(source) * alpha, SUM, _in_place))
 
@@ -232,6 +236,7 @@ def index_add(x: Tensor, dim: int, index: Tensor, source: Tensor, *, alpha: Oper
 @_updating
 def index_copy(x: Tensor, dim: int, index: Tensor, source: Tensor, *, _in_place: bool = False) -> Tensor:
     """Return a copy with ``source.select(dim, i)`` at position ``index[i]`` of axis `dim`."""
+    warn_of_truncation("source", source, x.dtype)
     put, rows = _index_arguments(x, dim, index)
     return _shaped_like(x, put(rows, source, SET, _in_place))
 
@@ -248,22 +253,35 @@ def index_fill(x: Tensor, dim: int, index: Tensor, value: Operand, *, _in_place:
 @op(inplace=True)
 def index_reduce(x: Tensor, dim: int, index: Tensor, source: Tensor, reduce: str, *, include_self: bool = True) -> Tensor:
     """Like ``index_add``, but combine the values by "prod", "mean", "amax" or "amin". See ``scatter_reduce``."""
+    warn_of_truncation("source", source, x.dtype)
     return _shaped_like(x, _combine(*_index_arguments(x, dim, index), source, reduce, include_self))
+
+
+def _is_masked_fill(indices: typing.Sequence[typing.Any], values: Tensor) -> bool:
+    """Whether one value goes where a mask is true. PyTorch reads it as a number then, whatever its dtype."""
+    return isinstance(values, Tensor) and values.numel() == 1 and any(getattr(each, "_kind", "") in ("bool", "uint8") for each in indices)
 
 
 @_updating
 def index_put(x: Tensor, indices: typing.Sequence[typing.Any], values: Tensor, accumulate: bool = False, *,
               _in_place: bool = False) -> Tensor:
     """Return a copy after ``x[indices] = values``. With `accumulate`, the values are added, also where a position repeats."""
+    if getattr(values, "_kind", "") != x._kind and (accumulate or not _is_masked_fill(indices, values)):
+        warn_of_truncation("values", values, x.dtype)
     result = x if _in_place else x.clone()
     indexing.put(result, tuple(slice(None) if each is None else each for each in indices), values, SUM if accumulate else SET)
     return result
 
 
+def _put_flat(x: Tensor, index: Tensor, source: Tensor, kind: int) -> Tensor:
+    return _engine.put(x.flatten(), 0, (index.flatten(),), source.flatten(), kind, False).reshape(x._shape)
+
+
 @op(inplace=True)
 def put(x: Tensor, index: Tensor, source: Tensor, accumulate: bool = False) -> Tensor:
     """Return a copy with `source` stored at, or added to, the positions `index` of the flattened tensor."""
-    return _engine.put(x.flatten(), 0, (index.flatten(),), source.flatten(), SUM if accumulate else SET, False).reshape(x._shape)
+    warn_of_truncation("source", source, x.dtype)
+    return _put_flat(x, index, source, SUM if accumulate else SET)
 
 
 @op(inplace=True)
@@ -308,7 +326,7 @@ def diagonal_scatter(x: Tensor, src: Tensor, offset: int = 0, dim1: int = 0, dim
 def as_strided_scatter(x: Tensor, src: Tensor, size: typing.Sequence[int], stride: typing.Sequence[int],
                        storage_offset: int | None = None) -> Tensor:
     """Return a contiguous copy with `src` in place of the copy's ``as_strided(size, stride, storage_offset)``."""
-    return x.put(positions(x.numel()).as_strided(size, stride, storage_offset), src)
+    return _put_flat(x, positions(x.numel()).as_strided(size, stride, storage_offset), src, SET)
 
 
 @op(function=False)

@@ -6,12 +6,12 @@ import math
 
 from ... import _engine
 from ..._core.dtypes import bool_
-from ..._core.errors import ArgumentError
+from ..._core.errors import ArgumentError, ArgumentWarning, warn_caller
 from ..._core.grad_mode import tracks_grad
 from ..._core.untracked import untracked_number
 from ..._tensor import ops
 from ..._tensor.operators.narrow_integers import widened
-from ..._tensor.operators.primitives import positions
+from ..._tensor.operators.primitives import float_dtype, operands, positions
 from ..._tensor.random import next_dropout_seed, source_of
 from ..._tensor.tensor import Tensor
 from .arguments import FUSED, HALVES, OptionalTensor, functional, rounds_once
@@ -74,6 +74,12 @@ def fused_attention(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTen
     return _engine.operate(ops._SCALED_ATTENTION, (query, key, value, mask, length), integers, numbers, False)  # type: ignore[return-value]
 
 
+def _warn_of_integer_mask(name: str, mask: Tensor, true_means: str) -> None:
+    """Integers are not read as bools, because integer biases work, and because the functions disagree on what True means."""
+    warn_caller(f"{name}: has {mask.dtype}, so it is added to the scores, and 0 and 1 hide no key; pass bools that are True for the keys "
+                f"to {true_means}, or floats for a bias", ArgumentWarning)
+
+
 def _check_shared_heads(name: str, x: Tensor, query: Tensor) -> None:
     if min(x.ndim, query.ndim) < 3 or query._shape[-3] % max(x._shape[-3], 1):
         raise ArgumentError(f"enable_gqa: the heads (axis -3) of {name}, {x._shape}, must divide those of query, {query._shape}")
@@ -108,7 +114,7 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
     unless `attn_mask` requires a gradient, a batch axis of the other inputs is broadcast, or the CPU draws PyTorch's dropout mask.
 
     A bool `attn_mask` is True for the keys to attend to, and a float mask is added to the scores. A query with all keys masked gives 0. For
-    backward compatibility, a Python bool in this position means `is_causal`.
+    backward compatibility, a Python bool in this position means `is_causal`. An integer mask is added too, with an ArgumentWarning.
 
     With `is_causal`, each query attends only to keys up to its own position. The first query has the position of the first key.
 
@@ -118,6 +124,8 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
         attn_mask, is_causal = None, bool(attn_mask)
     if is_causal and attn_mask is not None:
         raise ArgumentError("is_causal: cannot be combined with attn_mask")
+    if isinstance(attn_mask, Tensor) and attn_mask.dtype._category == 1:
+        _warn_of_integer_mask("attn_mask", attn_mask, "attend to")
     if enable_gqa:
         _check_shared_heads("key", key, query)
         _check_shared_heads("value", value, query)
@@ -147,6 +155,17 @@ def split_heads(x: Tensor, heads: int) -> Tensor:
     return x.unflatten(2, (heads, x._shape[2] // heads)).transpose(1, 2)
 
 
+def _as_bias(name: str, mask: Tensor, query: Tensor) -> Tensor:
+    """Return one of multi-head attention's masks as floats to add to the scores."""
+    mask = mask if isinstance(mask, Tensor) else operands((query, mask))[1]
+    if mask.dtype is bool_:
+        return query.new_zeros(()).where(~mask, -math.inf)
+    if mask.dtype._category != 1:
+        return mask
+    _warn_of_integer_mask(name, mask, "ignore")
+    return mask.to(float_dtype(query))  # so that scaled_dot_product_attention does not warn again, with the opposite advice
+
+
 def score_mask(query: Tensor, attn_mask: OptionalTensor, key_padding_mask: OptionalTensor) -> OptionalTensor:
     """Return the sum of multi-head attention's masks, to be added to the scores of `query`, whose heads are split.
 
@@ -154,8 +173,7 @@ def score_mask(query: Tensor, attn_mask: OptionalTensor, key_padding_mask: Optio
     """
     masks = []
     if attn_mask is not None:
-        masks.append(attn_mask if attn_mask.ndim == 2 else attn_mask.reshape(*query._shape[:3], -1))
+        masks.append(_as_bias("attn_mask", attn_mask if attn_mask.ndim == 2 else attn_mask.reshape(*query._shape[:3], -1), query))
     if key_padding_mask is not None:
-        masks.append(key_padding_mask.reshape(len(query), 1, 1, -1))
-    added = [query.new_zeros(()).where(~mask, -math.inf) if mask.dtype is bool_ else mask for mask in masks]
-    return sum(added[1:], added[0]) if added else None
+        masks.append(_as_bias("key_padding_mask", key_padding_mask.reshape(len(query), 1, 1, -1), query))
+    return sum(masks[1:], masks[0]) if masks else None

@@ -2,18 +2,20 @@
 """Losses for class labels, and for sequences of them. `reduction` is as in losses.py."""
 from __future__ import annotations
 
+import itertools
 import math
+import operator
 
 from ... import _engine
 from ..._core import torch_mode
 from ..._core.dtypes import int64
-from ..._core.errors import ArgumentBoundsError, ArgumentError, BoundsError
+from ..._core.errors import ArgumentBoundsError, ArgumentError, ArgumentWarning, BoundsError, warn_caller
 from ..._tensor import functions as T, ops
 from ..._tensor.operators.narrow_integers import widened
-from ..._tensor.operators.primitives import as_tensor, positions
+from ..._tensor.operators.primitives import as_tensor, positions, warn_of_truncation
 from ..._tensor.replay import is_recording
 from ..._tensor.tensor import Tensor
-from .arguments import OptionalTensor, Sizes, check_axes, functional, rounds_once
+from .arguments import OptionalTensor, Shape, Sizes, check_axes, functional, rounds_once
 from .linear import linear
 from .losses import check_labels, reduced, reduction_of
 from .padding import padded
@@ -29,8 +31,23 @@ def _warn_of_negative_labels(target: Tensor, ignore_index: int) -> None:
         torch_mode.warn_of_extension(f"ignoring the label {lowest}, although ignore_index is {ignore_index},")
 
 
-def _labels(target: Tensor, ignore_index: int) -> Tensor:
+def _warn_of_swapped_axes(target: Tensor, rows: Shape) -> None:
+    """Warn unless the labels only merge or split the axes of the rows of logits, with which they are paired in row-major order.
+
+    That is so if the running products of one shape are among those of the other: 2, 40 for (2, 20), and 2, 8, 40 for (2, 4, 5).
+    """
+    given, needed = ({1, *itertools.accumulate(shape, operator.mul)} for shape in (target._shape, rows))
+    if target.numel() == math.prod(rows) > 0 and not (given <= needed or needed <= given):
+        warn_caller(f"target: has shape {target._shape}, but x needs {rows}, so labels are paired with the wrong logits; transpose it",
+                    ArgumentWarning)
+
+
+def _labels(x: Tensor, target: Tensor, ignore_index: int) -> Tensor:
     """Return labels in which ignored rows are negative."""
+    if len(x._shape) > 2 and isinstance(target, Tensor) and target._shape != (rows := x._shape[:1] + x._shape[2:]):
+        _warn_of_swapped_axes(target, rows)
+    if ignore_index >= 0:
+        warn_of_truncation("target", target, int64)
     _warn_of_negative_labels(target, ignore_index)
     return target if ignore_index < 0 else target.long().masked_fill(target.long() == ignore_index, -1)
 
@@ -104,7 +121,7 @@ def nll_loss(x: Tensor, target: Tensor, weight: OptionalTensor = None, size_aver
     `target` has class indices, and `weight` has one factor per class. Labels are ignored as in ``cross_entropy``.
     """
     reduction = reduction_of(reduction, size_average, reduce)
-    labels = _labels(target, ignore_index)
+    labels = _labels(x, target, ignore_index)
     check_labels(labels)
     return _of_labels(_batched(widened(x)), labels, weight, reduction)
 
@@ -117,7 +134,8 @@ def cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size
 
     `target` has integer class indices, or floating-point class probabilities in the shape of `x`. `weight` has one factor per class.
 
-    Labels equal to `ignore_index` are ignored. Other negative labels are ignored too, with a warning.
+    Labels equal to `ignore_index` are ignored. Other negative labels are ignored too, with a warning. Labels are paired with the logits
+    in row-major order, so they may be flat. Swapped axes give an ArgumentWarning.
     """
     reduction = reduction_of(reduction, size_average, reduce)
     if target.dtype.is_floating_point:
@@ -127,7 +145,7 @@ def cross_entropy(x: Tensor, target: Tensor, weight: OptionalTensor = None, size
             shares = shares * (1 - label_smoothing) + label_smoothing / logs._shape[-1]
         each = -(logs * (shares if weight is None else shares * weight)).sum(-1)
         return reduced(each if x.ndim > 1 else each.squeeze(0), reduction)
-    labels = _labels(target, ignore_index)
+    labels = _labels(x, target, ignore_index)
     if reduction == "mean" and weight is None and label_smoothing == 0:
         return _mean_cross_entropy(x, labels)
     return _of_labels(_batched(x).log_softmax(1), labels, weight, reduction, label_smoothing)

@@ -42,7 +42,8 @@ class BasePruningMethod(DerivedWeight):
         if self.PRUNING_TYPE == "unstructured":
             return mask.masked_scatter(mask != 0, self.compute_mask(scores[mask != 0], mask[mask != 0]).to(mask.dtype))
         left = as_matrix(mask, self.dim).any(1).nonzero().squeeze(1)
-        return mask.index_copy(self.dim, left, self.compute_mask(scores.index_select(self.dim, left), mask.index_select(self.dim, left)))
+        narrowed = self.compute_mask(scores.index_select(self.dim, left), mask.index_select(self.dim, left))
+        return mask.index_copy(self.dim, left, narrowed.to(mask.dtype))
 
     def compute_weight(self, module: Module) -> Tensor:
         original = getattr(module, self.name + "_orig")
