@@ -70,6 +70,41 @@ def test_a_float32_tensor_does_not_round_the_other_argument(container):
     assert st.nearest(container([2**30 + 65]), st.tensor([[2.0**30], [2.0**30 + 128]]), 2).values.tolist() == [63**2, 65**2]
 
 
+@pytest.mark.parametrize("requires_grad", [False, True])
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
+def test_a_tensor_finds_the_rows_that_an_array_finds(metric, requires_grad):
+    longitudes = np.array([139.7, 35.68]) + 0.001 * np.random.default_rng(0).random((2, 300, 2))
+    narrow, wide = longitudes[0].astype("float32"), longitudes[1]
+    tensor = st.tensor(narrow, requires_grad=requires_grad)
+    for found, expected in ((st.nearest(tensor, wide, 3, metric), st.nearest(narrow, wide, 3, metric)),
+                            (st.nearest(wide, tensor, 3, metric), st.nearest(wide, narrow, 3, metric))):
+        assert found.indices.tolist() == expected.indices.tolist()
+        assert found.values.dtype is st.float32 and found.values.requires_grad == requires_grad
+        np.testing.assert_allclose(found.values.tolist(), expected.values, 1e-6)
+
+
+@pytest.mark.parametrize("dtype", ["bool", "uint8", "int32", "int64", "float16", "bfloat16", "float32", "float64"])
+def test_a_database_of_any_dtype_gives_the_query_its_gradient(dtype):
+    query = st.tensor([0.25, 1.0], requires_grad=True)
+    found = st.nearest(query, st.tensor([[1, 1], [0, 1]], dtype=dtype), 3)
+    found.values[0].backward()
+    assert found.indices.tolist() == [1, 0, -1] and found.values[:2].tolist() == [0.0625, 0.5625] and found.values[2].isnan()
+    assert query.grad.tolist() == [0.5, 0]
+
+
+def test_an_empty_database_pads_a_query_that_needs_a_gradient():
+    for database in np.empty((0, 2)), st.zeros(0, 2, requires_grad=True):
+        assert st.nearest(st.ones(2, requires_grad=True), database, 1).values.isnan().tolist() == [True]
+
+
+def test_the_engine_reads_the_database_in_place(monkeypatch):
+    database, given = st.ones(5, 2, requires_grad=True), []
+    search = st._engine.nearest
+    monkeypatch.setattr(st._engine, "nearest", lambda *args, **keywords: given.append(args[1]) or search(*args, **keywords))
+    search(np.ones(2), database, 1)
+    assert given[0].dtype == "float32" and np.shares_memory(given[0], database.numpy())
+
+
 @pytest.mark.parametrize("container", [list, np.array])
 def test_a_float32_tensor_does_not_round_the_weights_or_bias_of_a_product(container):
     x = st.tensor([1.0], requires_grad=True)

@@ -15,7 +15,7 @@ from .._core.grad_mode import tracks_grad
 from .._core.untracked import untracked_array
 from .._search.precision import is_float32_too_coarse
 from .fallback import map_tensors, on_host, to_device, with_retry
-from .operators.primitives import real_only
+from .operators.primitives import real_only, warn_of_truncation
 from .operators.scatter import gather_or_zero
 from .operators.sorting import as_torch_quantile_input, rankable
 from .operators.table import write_out
@@ -24,6 +24,7 @@ from .quantile import quantile_of, rows_of
 from .tensor import Tensor
 
 _Result = typing.TypeVar("_Result")
+_HELD_BY_FLOAT32 = "bBhHef"  # NumPy's codes for integers of up to 16 bits, float16 and float32
 
 
 def _array(x: Tensor) -> typing.Any:
@@ -218,15 +219,15 @@ def _needs_float64(x: typing.Any) -> bool:
     return elements.dtype.name in wide_dtypes and is_float32_too_coarse(vectors)
 
 
-def _search_dtype(*arrays: typing.Any) -> dtype:
-    """Return the dtype in which the arguments of a search are compared. Those that are None do not count."""
+def _product_dtype(*arrays: typing.Any) -> dtype:
+    """Return the dtype in which the arguments of product_topk are multiplied. Those that are None do not count."""
     is_wide = _result_dtype(*arrays) is float64 or any(x is not None and _needs_float64(x) for x in arrays)
     return float64 if is_wide else float32
 
 
 @with_retry
 def _product_topk(x: typing.Any, weights: typing.Any, k: int, bias: typing.Any = None) -> _engine.TopK[Tensor]:
-    kind = _search_dtype(x, weights, bias)
+    kind = _product_dtype(x, weights, bias)
     given = tuple(None if each is None else _cast(each, kind) for each in (x, weights, bias))
     values, indices = typing.cast(tuple[Tensor, Tensor], _engine.operate(_LINEAR_TOPK, given, (k,), (), False))
     return _engine.TopK(_cast(values, _result_dtype(x, weights, bias)), indices)
@@ -238,25 +239,52 @@ def _normalized(rows: Tensor) -> Tensor:
     return rows / norms.masked_fill(norms == 0, 1)
 
 
+def _real_vectors(name: str, x: typing.Any) -> typing.Any:
+    """Return a complex tensor's real parts, with a warning, and anything else as it is."""
+    if not (isinstance(x, Tensor) and x.dtype.is_complex):
+        return x
+    warn_of_truncation(name, x, x.real.dtype)
+    return x.real
+
+
+def _searched_elements(x: typing.Any) -> typing.Any:
+    """Return a tensor or an array as an array for the engine's search, in its own precision. Most dtypes need no copy."""
+    elements = x._elements() if isinstance(x, Tensor) else real_array(x, False)
+    if elements.dtype.kind == "b":
+        return elements.astype("uint8")
+    # The engine cannot read long doubles, and rejects the 64-bit integers that float64 rounds.
+    return elements.astype("float64", copy=False) if elements.itemsize >= 8 else elements
+
+
+def _found_rows(database: typing.Any, elements: typing.Any, indices: typing.Any) -> typing.Any:
+    """Return the rows at `indices`, as a tensor if they can have a gradient. The padding reads row 0, even of an empty database."""
+    at = numpy.maximum(indices, 0)
+    if isinstance(database, Tensor) and database.is_floating_point():
+        return _run(_ROWS, database if len(database) else database.sum(0, keepdim=True), _wrap(at))
+    return (elements if len(elements) else elements.sum(0, keepdims=True))[at]
+
+
 @with_retry
 def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.Any = "l2", **words: typing.Any) -> _engine.TopK[Tensor]:
-    """Find the neighbors with the engine, then recompute only their distances or similarities with gradient tracking."""
+    """Find the neighbors with the engine. If a gradient is needed, recompute only their distances or similarities with tracking."""
     if metric == "hamming":  # counts of bits have no gradient
         first, second = (_array(x) if isinstance(x, Tensor) else x for x in (queries, database))
         counted = _engine.nearest(first, second, k, metric, **words)
         return _engine.TopK(_wrap(numpy.asarray(counted.values), float32), _wrap(numpy.asarray(counted.indices)))
 
-    kind = _search_dtype(queries, database)
-    ours, theirs = _cast(queries, kind), _cast(database, kind)
-    first, second = ours._elements(), theirs._elements()
-    indices = numpy.asarray(_engine.nearest(first, second, k, metric, **words).indices)
+    result_kind = _result_dtype(queries, database)
+    queries, database = _real_vectors("queries", queries), _real_vectors("database", database)
+    first, second = _searched_elements(queries), _searched_elements(database)
+    exact, indices = _engine.nearest(first, second, k, metric, **words)
+    if not tracks_grad(queries, database):
+        return _engine.TopK(_cast(_wrap(exact), result_kind), _wrap(indices))
 
-    rows = theirs if len(theirs) else theirs.sum(0, keepdim=True)  # the padding reads row 0, even of an empty database
-    found, each = _run(_ROWS, rows, _wrap(numpy.maximum(indices, 0))), ours.unsqueeze(-2)
+    kind = float32 if first.dtype.char in _HELD_BY_FLOAT32 and second.dtype.char in _HELD_BY_FLOAT32 else float64
+    each, found = _cast(queries, kind).unsqueeze(-2), _cast(_found_rows(database, second, indices), kind)
     if metric == "l2":
         values = ((each - found)**2).sum(-1)
     else:
         values = (_normalized(each) * _normalized(found) if metric == "cosine" else each * found).sum(-1)
     if (indices < 0).any():
         values = values + _wrap(numpy.where(indices < 0, numpy.nan, 0), kind)
-    return _engine.TopK(_cast(values, _result_dtype(queries, database)), _wrap(indices))
+    return _engine.TopK(_cast(values, result_kind), _wrap(indices))
