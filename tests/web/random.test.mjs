@@ -52,3 +52,12 @@ test('equal doubles keep their order in a window at the far end', async () => {
     assert.deepEqual(Array.from(st.window({ data: new Float64Array(14), shape: [2, 7] }, 5, 7).indices), [5, 6, 5, 6]);
     st.close();
 });
+
+test('one rank of 200 doubles is the one that sorting gives', async () => {
+    const st = await load(), random = randomFrom(1);
+    for (let row = 0; row < 300; row++) {
+        const x = Array.from({ length: 200 }, () => random.bits() / 2 ** 32);
+        assert.equal(st.midk(x, 1).values[0], Float64Array.from(x).sort()[99], `row ${row}`);
+    }
+    st.close();
+});

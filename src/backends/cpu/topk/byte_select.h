@@ -135,7 +135,8 @@ INLINE void store_signed_keys(size_t size, const st_order *order, char *elements
     for (size_t at = st_round_up(count, CACHE_LINE / lane); at > 0;) { /* backward, as keys may be wider */
         at -= VECTOR_BYTES / lane;
         const vec keys = v_keys(size, ST_SAVES_CODE || has_floats(order), &map, v_load_elements(size, elements + at * size));
-        const vec is_valid = v_less(signed_lane(lane), v_lane_numbers(lane), v_splat(lane, count - at));
+        const uint64_t valid_lanes = (uint64_t)count - at; /* negative in a vector of padding, also if size_t is narrower than a lane */
+        const vec is_valid = v_less(signed_lane(lane), v_lane_numbers(lane), v_splat(lane, valid_lanes));
         v_store(elements + at * lane, v_select(is_valid, keys, v_splat(lane, sign_bit(lane) - 1)));
     }
 }
