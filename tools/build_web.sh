@@ -5,65 +5,11 @@
 #     tools/build_web.sh [MODULE...]     builds all modules by default
 set -eu
 cd "$(dirname "$0")/.."
-here=$(pwd)
-work=$here/build/web
+. tools/web_sources.sh
 package=$work/package
-mkdir -p "$work"
+linking=
 
 say() { echo "build_web.sh: $*"; }
-
-# ---- zig ------------------------------------------------------------------------------------------------------------
-zig=$(tools/get_zig.sh)
-. tools/cache.sh
-version=$(sed -n 's/^project(spiraltorch VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
-
-# ---- modules --------------------------------------------------------------------------------------------------------
-# Embed the WGSL kernels as st_wgsl.cmake does, but also without empty lines, and without the spaces that separate no two words or operators.
-# Lines that start with @ keep theirs, because gpu_source.c reads its directives by them.
-spaces='/^@/!{ s/ *([][,;:(){}]) */\1/g; s/([[:alnum:]_]) ([=<>+*/%&|^!])/\1\2/g; s/([=<>+*/%&|^]) ([[:alnum:]_])/\1\2/g; }'
-mkdir -p "$work/texts"
-for text in kernels/wgsl/*.wgsl; do
-    name=$(basename "$text" .wgsl)
-    case $name in
-    band* | merge) echo ;; # the package runs none of these
-    *) sed -E -e 's, *//.*,,; s/^ *//; /^$/d' -e "$spaces" "$text" ;;
-    esac >"$work/texts/new"
-    cmp -s "$work/texts/new" "$work/texts/$name.wgsl" || cp "$work/texts/new" "$work/texts/$name.wgsl"
-    printf 'extern const char st_wgsl_%s[];\nconst char st_wgsl_%s[] = {\n#embed "%s"\n, 0};\n' "$name" "$name" "texts/$name.wgsl"
-done >"$work/texts.new"
-cmp -s "$work/texts.new" "$work/texts.c" || cp "$work/texts.new" "$work/texts.c"
-
-# Exclude modules that browsers do not need, kernels for other CPUs, and drivers that are loaded at run time.
-library=$(find src -name '*.c' | sort | grep -vE '^src/(core/windows|backends/buckets|runtime/online|algorithms)/|/(random_seed|fft_calls|window_run|online_tuning|fft_online_tuning|resident_tuning)\.c$|/(gpu_verdicts|site_packages)\.c$|/native/|_(avx2|avx512|neon)(_[a-z0-9_]+)?\.c$' |
-    grep -vE '^src/ml/(autograd|bilevel|checkpoint|gpu_search|mesh|primitives|pure|rule_fit|select_ops)/')
-fast='/backends/cpu/|/rank/entry\.c|/spectral/fft_kernels_' # optimized for speed; everything else for size
-planning='/cpu/([a-z]+/)?(cpu_backend|cpu_fft_model|model|row_history|run_room|run_statistics|switch_report)\.c$' # also for size
-quantiles='/(run_quantiles|quantile_kernels_[a-z0-9]+)\.c$'
-# Sources that differ by module. ST_BROWSER omits file access, ST_SMALL keeps only CPU selection, and ST_JANSSON enables tuning tables.
-# st_variable is an inline function that depends on ST_BROWSER.
-differing=$(grep -rlE '(ST_(BROWSER|SMALL|JANSSON)|st_variable)\b' src --include='*.c' | sort)
-kernels=$(echo "$library" | grep -E "$fast" | grep -vE "$planning")
-common=$(echo "$library" | grep -vxF "$kernels
-$differing")
-# CPU selection needs none of these files, so ST_SMALL builds skip them to save compile time.
-large='^src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|ml)/|/(base/view|engine/gpus)\.c$|/(cpu_fft|gpu_fft|gpu)_model\.c$|/gpu_(defaults|substitutes)\.c$'
-core='web/src/selection.c web/src/quantiles.c'
-# The vector index without its files.
-search=$(find src/algorithms/nearest src/algorithms/index -name '*.c' | sort |
-    grep -vE '_(avx2|avx512|neon)(_[a-z]+)?\.c$|/(code|filter)_kernels_portable\.c$' |
-    grep -vE '/index_(file|history|lock|rebase|refresh|replay|save|transaction)\.c$')
-rolling=$(find src/algorithms/rolling -name '*.c' ! -name '*_avx2.c' | sort)
-# shellcheck disable=SC2089 # the quotes are passed to zig literally
-flags="-std=gnu17 -include web/src/posix_stubs.h -ffp-contract=off -DST_VERSION_TEXT=\"$version\" -DST_ISAS_TEXT=\"portable\"
-    -DST_COMPONENTS_TEXT=\"browser\" -DST_WITHOUT_BUCKETS"
-# All modules share one libc. It is built with atomics enabled, as shared memory requires, but uses none. The library's own sources are
-# compiled separately for each feature set.
-processor=mvp+mutable_globals+sign_ext+nontrapping_fptoint+bulk_memory+atomics
-simd='-Xclang -target-feature -Xclang +simd128'
-alone='-Xclang -target-feature -Xclang -atomics'
-# Unrolling loops of unknown length makes the modules a twentieth larger, and no faster.
-for_speed='-O3 -fno-slp-vectorize -fno-math-errno -mllvm -unroll-runtime=false -mllvm -unroll-allow-partial=false'
-linking=
 
 # Jansson parses tuning tables. Its configuration is written here instead of by its configure script.
 jansson=build/web/jansson/src
@@ -73,44 +19,17 @@ cmp -s "$work/config.new" "$jansson/jansson_config.h" || cp "$work/config.new" "
 jansson_flags='-include web/src/posix_stubs.h -DHAVE_STDINT_H -DHAVE_UNISTD_H -DHAVE_SYS_TIME_H -DHAVE_GETTIMEOFDAY -DINITIAL_HASHTABLE_ORDER=3'
 [ -f "$jansson/jansson_private_config.h" ] || : >"$jansson/jansson_private_config.h"
 
-# zig caches objects by the absolute paths and timestamps of their sources. So all checkouts compile one copy, one at a time.
-sources_copy=$work/sources
-if command -v flock >/dev/null; then
-    exec 9>"$ST_CACHE/web-sources.lock"
-    flock 9
-    sources_copy=$ST_CACHE/web-sources
-fi
-"${ST_PYTHON:-python3}" tools/mirror_files.py "$sources_copy" include src web/src build/web/texts build/web/texts.c "$jansson"
+copy_sources "$jansson"
 
-# link NAME FLAGS DEFINITION SOURCES [FLAGS SOURCES]: builds one module from the library and the extra sources, with the linker options in
-# $linking. A copy with function names stays in build/web/named for profiling; the packaged one is stripped. All modules use the same
-# --name, because it is part of zig's cache key.
+# link NAME FEATURES DEFINITIONS SOURCES [FLAGS SOURCES]: builds one module from the library and the extra sources, with the linker options in
+# $linking. A copy with function names stays in build/web/named for profiling; the packaged one is stripped.
 link() {
-    name=$1 all_flags="$flags $2" definition=$3 sources=$4 other_flags=${5:-} others=${6:-}
-    left_out='^$'
-    # shellcheck disable=SC2089 # the quotes are passed to zig literally
-    definition="$definition -DST_WITHOUT_ONLINE=\"absent\""
-    case $definition in *ST_SMALL*) left_out=$large definition="$definition -DST_WITHOUT_GPU=\"absent\"" ;; esac
-    # A module has the 128-bit selection kernels or the portable ones.
-    case $all_flags in *+simd128*) unused='/cpu/.*_portable\.c$' ;; *) unused='_simd128\.c$' ;; esac
-    own_kernels=$(echo "$sources" | tr ' ' '\n' | grep -E '/(code|filter|slide)_kernels_' || true)
-    sources=$(echo "$sources" | tr ' ' '\n' | grep -vE '/(code|filter|slide)_kernels_')
-    # Only modules with rolling windows have the sorting networks for quantiles.
-    case $sources in *rolling*) networks= ;; *) networks=-DST_WITHOUT_NETWORKS ;; esac
-    say "$name.wasm"
+    say "$1.wasm"
     mkdir -p "$work/named"
-    cd "$sources_copy"
-    # shellcheck disable=SC2046,SC2086,SC2090 # word splitting is intended
-    "$zig" build-exe --name spiraltorch "-femit-bin=$work/named/$name.wasm" -target wasm32-wasi "-mcpu=$processor" \
-        -O ReleaseSmall -fno-strip -lc $linking --stack 1048576 -mexec-model=reactor \
-        -I include -I src/core -I src/backends -I src/runtime -I src/algorithms -I src/ml -I web/src \
-        -cflags $all_flags -- $sources web/src/posix_stubs.c web/src/printf_strtod.c build/web/texts.c $(echo "$common" | grep -vE "$left_out") \
-        -cflags $all_flags $for_speed -- $(echo "$kernels" | grep -vE "$left_out|$unused|$quantiles") $own_kernels \
-        -cflags $all_flags $for_speed $networks -- $(echo "$kernels" | grep -E "$quantiles" | grep -vE "$unused") \
-        -cflags $all_flags $definition -- $(echo "$differing" | grep -vE "$left_out") \
-        ${others:+-cflags $other_flags -- $others}
-    cd "$here"
-    node tools/strip_wasm.mjs "$work/named/$name.wasm" "$work/$name.wasm"
+    # shellcheck disable=SC2046,SC2086 # word splitting is intended
+    run_zig build-exe "-femit-bin=$work/named/$1.wasm" $linking --stack 1048576 -mexec-model=reactor $(library_arguments "$2" "$3" "$4") \
+        ${6:+-cflags $5 -- $6}
+    node tools/strip_wasm.mjs "$work/named/$1.wasm" "$work/$1.wasm"
 }
 
 # pack: assembles the package directory, a static site for any HTTPS host, and the npm archive.

@@ -8,9 +8,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 /* fopen always fails, so the compiler can remove the file-handling code. */
-#define fopen(path, mode) ((void)(path), (FILE *)NULL)
+#define fopen(path, mode) ((void)(path), (void)(mode), (FILE *)NULL)
+
+/* There is one process. */
+#define getpid() 1
 
 /* Defined in printf_strtod.c. */
 #define snprintf web_snprintf

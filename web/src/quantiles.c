@@ -10,7 +10,7 @@ int32_t web_results(st_status status, st_dtype dtype, void *values, int32_t coun
     if (dtype != ST_F16 && dtype != ST_BF16) return dtype;
     for (int32_t i = count - 1; i >= 0; i--) { /* backward, because the results grow in place */
         uint16_t half;
-        memcpy(&half, (char *)values + i * sizeof half, sizeof half);
+        memcpy(&half, (char *)values + (size_t)i * sizeof half, sizeof half);
         st_quantile_between(dtype, &half, &half, 0, ST_F32, (float *)values + i);
     }
     return ST_F32;

@@ -262,7 +262,7 @@ static size_t NAME(radix)(const st_cpu_row *row, size_t lo, size_t hi, ENTRY *en
     const uint64_t low = digit << shift;
     *skipped = below;
     while (below + counts[digit] < hi && digit < ST_DIGITS - 1) below += counts[digit++];
-    if (gives_up(watch, row, 0, 0, below + counts[digit] - *skipped)) return 0;
+    if (gives_up(watch, row, 0, 0, (size_t)(below + counts[digit] - *skipped))) return 0;
     const uint64_t high = (((digit + 1) << shift) - 1) & row->order.mask;
     return st_cpu_collect(row, 0, row->length, low, high, entries);
 }
@@ -448,7 +448,7 @@ static size_t NAME(window)(const st_cpu_row *row, const st_cpu_selection *select
         if (row->ascending) SORT_FIRST(row, entries + lo, hi - lo, hi - lo, capacity - hi);
     }
     if (!keeps_order && hi > 0) last = entries[hi - 1];
-    if (may_guess && hi > 0) st_history_note_result(history, row, hi, ENTRY_INDEX(last, row->mask) - row->first);
+    if (may_guess && hi > 0) st_history_note_result(history, row, hi, (size_t)(ENTRY_INDEX(last, row->mask) - row->first));
     *window = entries + lo;
     return hi - lo;
 }

@@ -495,7 +495,7 @@ static int64_t rows_per_item(const struct job *job) {
 /* Adds what a thread has seen to the trace. */
 static void report(const struct job *job, const st_row_history *history, int64_t switched_rows) {
     job->trace->switched_rows += switched_rows;
-    if (switched_rows > 0 && job->trace->next_kernel[0] == 0)
+    if (ST_HAS_PATH_LOGS && switched_rows > 0 && job->trace->next_kernel[0] == 0)
         st_report_switch(history, job->request, job->kernels->isa, job->shape.family, job->trace);
 }
 

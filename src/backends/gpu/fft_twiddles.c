@@ -119,9 +119,9 @@ static st_status fill_chirp(const st_host *host, const st_gpu_line *line, char *
     for (uint64_t n = 0, square = 0; status == ST_OK && n < length; n++) {
         const st_exact_root root = st_exact_root_at(&roots, (size_t)square);
         const st_exact_root scaled = {root.re / padded, root.im / padded};
-        st_exact_root_write(root, 0, 0, n, chirp);
-        st_exact_root_write(scaled, 1, 1, n, exact);
-        if (n > 0) st_exact_root_write(scaled, 1, 1, padded - n, exact);
+        st_exact_root_write(root, 0, 0, (size_t)n, chirp);
+        st_exact_root_write(scaled, 1, 1, (size_t)n, exact);
+        if (n > 0) st_exact_root_write(scaled, 1, 1, (size_t)(padded - n), exact);
         square = (square + 2 * n + 1) % ((uint64_t)2 * length); /* (n + 1)^2 modulo the order of the roots */
     }
     if (status == ST_OK) status = transform_filter(host, padded, exact);

@@ -119,8 +119,9 @@ static st_status run_few_rows(st_gpu_self *gpu, const selection_probe *real, con
                               char fault[ST_PROBE_FAULT_BYTES]) {
     const st_gpu_layout *layout = &probe->layout;
     const st_rank_request *request = &probe->request;
-    const size_t size = (size_t)st_dtype_size(request->dtype), output_bytes = 2 * layout->indices_bytes;
-    const size_t input_bytes = (layout->input_bytes + 7) / 8 * 8, bytes = 2 * (output_bytes + input_bytes);
+    const size_t size = (size_t)st_dtype_size(request->dtype), indices_bytes = (size_t)layout->indices_bytes;
+    const size_t output_bytes = 2 * indices_bytes;
+    const size_t input_bytes = ((size_t)layout->input_bytes + 7) / 8 * 8, bytes = 2 * (output_bytes + input_bytes);
     char *found = st_allocate_zeroed(&gpu->host, bytes);
     if (found == NULL) return st_fail(ST_E_MEMORY, "no memory for a self-check");
     char *expected = found + output_bytes, *input = expected + output_bytes, *packed = input + input_bytes;
@@ -130,8 +131,8 @@ static st_status run_few_rows(st_gpu_self *gpu, const selection_probe *real, con
     atomic_fetch_or(&gpu->met, flags & ~real->selection.avoided);
     if (status == ST_OK && flags == 0) {
         status = select_on_cpu(&gpu->host, *request, &probe->windows, buffers_for(request, probe->windows.count, input, expected));
-        const size_t first = probe->counts_nans ? layout->indices_bytes : 0;
-        const size_t end = layout->indices_bytes + layout->indices_bytes / sizeof(int64_t) * size;
+        const size_t first = probe->counts_nans ? indices_bytes : 0;
+        const size_t end = indices_bytes + indices_bytes / sizeof(int64_t) * size;
         if (status == ST_OK && memcmp(found + first, expected + first, end - first) != 0) name_kernel(&real->selection.plan, fault);
     } else if (status == ST_OK && (flags & ~real->selection.avoided) == 0) {
         status = st_gpu_cut_loop();

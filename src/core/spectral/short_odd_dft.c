@@ -8,6 +8,15 @@
 #include "base/inline.h"
 #include "spectral/short_fft.h"
 
+#ifdef __wasm__ /* which has no short lines */
+
+st_short_kernel st_short_odd_kernel(size_t length, int inverse, int is_double) {
+    (void)length, (void)inverse, (void)is_double;
+    return NULL;
+}
+
+#else
+
 typedef double pair __attribute__((vector_size(16)));
 
 INLINE double number_at(const int is_double, const char *line, size_t place) {
@@ -73,15 +82,6 @@ INLINE void to_reals(const st_short_pass *pass, const size_t length, const int i
 #define KERNELS(length) KERNEL(from_reals, length, 0) KERNEL(from_reals, length, 1) KERNEL(to_reals, length, 0) KERNEL(to_reals, length, 1)
 #define ENTRY(length) {{from_reals_##length##_0, from_reals_##length##_1}, {to_reals_##length##_0, to_reals_##length##_1}},
 #define LENGTHS(DO) DO(3) DO(5) DO(7) DO(9) DO(11) DO(13) DO(15)
-
-#ifdef __wasm__ /* which has no short lines */
-
-st_short_kernel st_short_odd_kernel(size_t length, int inverse, int is_double) {
-    (void)length, (void)inverse, (void)is_double;
-    return NULL;
-}
-
-#else
 
 LENGTHS(KERNELS)
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * left_out.c - stubs that the engine calls instead of the components that a build omits. cmake/st_components.cmake and tools/build_web.sh
+ * left_out.c - stubs that the engine calls instead of the components that a build omits. cmake/st_components.cmake and tools/web_sources.sh
  * define each ST_WITHOUT_* as a string: the end of a message that says how to get the component.
  */
 #include <stdio.h>

@@ -52,7 +52,7 @@ static void write_ties(const st_row_ranker *ranker, const st_ranked_row *row, si
         const size_t met = ranker->kernels->collect(&job, equals);
         for (; first < last && (size_t)row->ranks[first] < before + met; first++) {
             const size_t place = (size_t)row->ranks[first] - before;
-            if (place < met) memcpy(row->values + first * ranker->size, element_at(ranker, row, equals[place].index), ranker->size);
+            if (place < met) memcpy(row->values + first * ranker->size, element_at(ranker, row, (size_t)equals[place].index), ranker->size);
         }
         before += met;
     }

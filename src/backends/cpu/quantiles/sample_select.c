@@ -499,7 +499,7 @@ static int continue_to_neighbor(st_sampler *sampler, double q, found_keys *found
 st_sampler_outcome st_sampler_run(st_sampler *sampler, const void *elements, ptrdiff_t stride, size_t cols, void *values,
                                   ptrdiff_t value_stride) {
     const st_sampler_arena memory = load_row(sampler, elements, stride, cols);
-    sampler->result_step = sampler->spec.count > 1 ? value_stride * st_dtype_size(sampler->result) : 0;
+    sampler->result_step = sampler->spec.count > 1 ? (ptrdiff_t)(value_stride * st_dtype_size(sampler->result)) : 0;
     found_keys found = {0};
     int is_found = 0;
 
@@ -654,7 +654,7 @@ st_sampler_outcome st_sampler_run_band(st_sampler *sampler, const void *elements
     ST_INVARIANT(rows <= spec->max_band && spec->max_band <= ST_SAMPLER_MAX_BAND);
     band_search band = {sampler, .first_row = {elements, stride, cols, sampler->size < 4}};
     int has_nan = 0;
-    sampler->result_step = spec->count > 1 ? value_stride * st_dtype_size(sampler->result) : 0;
+    sampler->result_step = spec->count > 1 ? (ptrdiff_t)(value_stride * st_dtype_size(sampler->result)) : 0;
 
     for (size_t i = 0; i < spec->count; i += sampler->results) {
         band.q = begin_search(sampler, i, cols);

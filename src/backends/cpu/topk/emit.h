@@ -128,7 +128,7 @@ static size_t copy_range(const st_collection *job, const st_cpu_outputs *to) {
         }
 
         found = st_min(found, job->limit - written);
-        WITH_SIZE(size, write_columns, from, job->first + at, columns, found, *to, written);
+        WITH_SIZE(size, write_columns, from, (size_t)job->first + at, columns, found, *to, written);
         written += found;
     }
     return written;
