@@ -66,6 +66,20 @@ struct line {
     st_status status;
 };
 
+/* Finds the reference's answer for a line that has its request and its row. */
+static void answer_line(struct line *line) {
+    line->width = line->request.hi - line->request.lo;
+    line->values = need((size_t)(line->width * st_dtype_size(line->request.dtype)));
+    line->indices = need((size_t)line->width * sizeof(int64_t));
+    st_host host;
+    st_rank_request resolved;
+    st_rank_buffers checked, buffers = {.struct_size = sizeof buffers, .input = line->row, .values = line->values, .indices = line->indices};
+    st_host_resolve(NULL, &host);
+    line->status = st_request_check(&line->request, 1, &resolved);
+    if (line->status == ST_OK) line->status = st_buffers_check(&resolved, &buffers, &checked);
+    if (line->status == ST_OK) line->status = st_reference_rank(&host, &resolved, &checked);
+}
+
 static void make_line(random_state *random, int from_start, struct line *line) {
     const int64_t cols = 1 + (int64_t)random_below(random, random_one(random, 6) ? 30000 : 600);
     st_rank_request_init(&line->request, ST_WINDOW, 1, cols, 0);
@@ -75,19 +89,9 @@ static void make_line(random_state *random, int from_start, struct line *line) {
     line->request.descending = (int32_t)random_below(random, 2);
     line->request.lo = from_start ? 0 : (int64_t)random_below(random, (uint64_t)cols + 1);
     line->request.hi = line->request.lo + (int64_t)random_below(random, (uint64_t)(cols - line->request.lo) + 1);
-    line->width = line->request.hi - line->request.lo;
-    const size_t size = (size_t)st_dtype_size(line->request.dtype);
-    line->row = need((size_t)cols * size);
+    line->row = need((size_t)(cols * st_dtype_size(line->request.dtype)));
     random_elements(random, line->request.dtype, line->row, cols);
-    line->values = need((size_t)line->width * size);
-    line->indices = need((size_t)line->width * sizeof(int64_t));
-    st_host host;
-    st_rank_request resolved;
-    st_rank_buffers checked, buffers = {.struct_size = sizeof buffers, .input = line->row, .values = line->values, .indices = line->indices};
-    st_host_resolve(NULL, &host);
-    line->status = st_request_check(&line->request, 1, &resolved);
-    if (line->status == ST_OK) line->status = st_buffers_check(&resolved, &buffers, &checked);
-    if (line->status == ST_OK) line->status = st_reference_rank(&host, &resolved, &checked);
+    answer_line(line);
 }
 
 static void free_line(struct line *line) {
@@ -161,19 +165,16 @@ static int check_passes(st_context *context, const char *isa, uint64_t seed) {
     return wrong ? say("counting passes", isa, seed) : 0;
 }
 
-/* Cuts a row at random, ranks each piece with this context, and merges the pieces' answers. */
-static int check_merge(st_context *context, const char *isa, uint64_t seed) {
-    enum { PARTS = 5 };
-    random_state random = {seed ^ 0x3e96e};
-    struct line line;
-    make_line(&random, 1, &line);
+enum { PARTS = 5 };
+
+/* Ranks each piece of a line with this context, and merges the pieces' answers. Frees the line, and returns whether the result is wrong. */
+static int merges_wrongly(st_context *context, struct line line, const int64_t lengths[PARTS]) {
     const int64_t size = st_dtype_size(line.request.dtype), k = line.width;
     void *values[PARTS + 1];
     int64_t *indices[PARTS + 1], widths[PARTS], from = 0;
     st_status status = ST_OK;
     for (int part = 0; part < PARTS; part++) {
-        const int64_t rest = line.request.cols - from;
-        const int64_t length = part == PARTS - 1 ? rest : (int64_t)random_below(&random, (uint64_t)rest + 1);
+        const int64_t length = lengths[part];
         st_rank_request request = line.request;
         request.cols = length;
         request.row_stride = length;
@@ -198,7 +199,42 @@ static int check_merge(st_context *context, const char *isa, uint64_t seed) {
         free(indices[part]);
     }
     free_line(&line);
-    return wrong ? say("merge", isa, seed) : 0;
+    return wrong;
+}
+
+static int check_merge(st_context *context, const char *isa, uint64_t seed) {
+    random_state random = {seed ^ 0x3e96e};
+    struct line line;
+    make_line(&random, 1, &line);
+
+    int64_t lengths[PARTS], rest = line.request.cols;
+    for (int part = 0; part < PARTS; part++) {
+        lengths[part] = part == PARTS - 1 ? rest : (int64_t)random_below(&random, (uint64_t)rest + 1);
+        rest -= lengths[part];
+    }
+    return merges_wrongly(context, line, lengths) ? say("merge", isa, seed) : 0;
+}
+
+int check_signaling_nans(st_context *context, const char *isa) {
+    static const char row[] = /* a denormal, negative zero, or a signaling NaN */
+        "dzndzdzzdnzzznnndzdzndndnzndddddnznnzddndddzddnnnzndzndndzdznznnzznndzzdddnzdnndnzdnzznnznnzzzdnnzddndddzzdzzzzzndzzddddnzddnd"
+        "nzdznzdndzdzddnddddddndddzdzzdnznzddddzzdnznnnzddzzddddznnzznnnnnzndnnnndndddnddndddzzdddzznzdznnnzdnznndzddndzdndzndnzznddndz";
+    static const int64_t lengths[PARTS] = {247, 5, 0, 0, 0};
+    enum { COLS = sizeof row - 1 };
+
+    uint64_t *elements = need(COLS * sizeof *elements);
+    for (size_t i = 0; i < COLS; i++) {
+        const uint64_t number = row[i] == 'd' ? 0x15 : UINT64_C(1) << 63;
+        elements[i] = row[i] == 'n' ? UINT64_C(0xfff1d56969511b47) : number;
+    }
+
+    struct line line = {.row = (char *)elements};
+    st_rank_request_init(&line.request, ST_WINDOW, 1, COLS, 0);
+    line.request.dtype = ST_F64;
+    line.request.order = ST_UNSORTED;
+    line.request.hi = 130;
+    answer_line(&line);
+    return merges_wrongly(context, line, lengths) ? say("doubles among signaling NaNs", isa, 0) : 0;
 }
 
 int check_others(st_context *context, const char *device, const char *isa, uint64_t seed) {

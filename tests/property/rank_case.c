@@ -45,9 +45,31 @@ static uint64_t special_bits(random_state *random, st_dtype dtype) {
 
 static int is_float(st_dtype dtype) { return dtype >= ST_F32 && dtype <= ST_BF16; }
 
+/*
+ * The bits of a roughly normal number, as measurements have them. Only such rows reach the methods that estimate a rank from a sample.
+ * The arithmetic is exact or rounds once, so that every system draws the same.
+ */
+static uint64_t ordinary_bits(random_state *random, st_dtype dtype) {
+    int64_t sum = 0; /* of four centered numbers, so below 2^31 in magnitude */
+    for (int i = 0; i < 4; i++) sum += (int64_t)random_below(random, 1u << 30) - (1 << 29);
+    if (!is_float(dtype)) return ((uint64_t)sum << 32 | random_below(random, 1u << 30)) >> (64 - 8 * st_dtype_size(dtype));
+
+    const double number = (double)sum / 1e6;
+    const float single = (float)number;
+    uint64_t wide;
+    uint32_t word;
+    memcpy(&wide, &number, sizeof wide);
+    memcpy(&word, &single, sizeof word);
+    if (dtype == ST_F64) return wide;
+    if (dtype != ST_F16) return dtype == ST_F32 ? word : word >> 16;
+
+    const uint32_t magnitude = (word & 0x7fffffffu) >> 13, rebias = (127 - 15) << 10;
+    return (word >> 16 & 0x8000u) | (magnitude > rebias ? magnitude - rebias : 0);
+}
+
 void random_elements(random_state *random, st_dtype dtype, void *elements, int64_t count) {
     const size_t size = (size_t)st_dtype_size(dtype);
-    const uint64_t shape = random_below(random, 12);
+    const uint64_t shape = random_below(random, 16);
     uint64_t few[8], base = random_next(random);
     const uint64_t distinct = 1 + random_below(random, 8);
     for (int i = 0; i < 8; i++) few[i] = is_float(dtype) && random_one(random, 2) ? special_bits(random, dtype) : random_next(random);
@@ -61,6 +83,8 @@ void random_elements(random_state *random, st_dtype dtype, void *elements, int64
             case 4: bits = is_float(dtype) ? special_bits(random, dtype) : random_below(random, 3); break;
             case 5: bits = random_one(random, 3) ? few[0] : base + (uint64_t)i; break;    /* masked with one value */
             case 6: bits = few[0]; break;                                                 /* all equal */
+            case 7: case 8: case 9: case 10: case 11: bits = ordinary_bits(random, dtype); break;
+            case 12: bits = random_one(random, 8) ? few[0] : ordinary_bits(random, dtype); break; /* with one missing or frequent value */
             default: bits = few[random_below(random, distinct)]; break;                   /* few values */
         }
         memcpy((char *)elements + (size_t)i * size, &bits, size); /* little-endian: the low bytes */

@@ -18,7 +18,7 @@ uint64_t random_below(random_state *random, uint64_t bound);
 /* True one time in `in`. */
 int random_one(random_state *random, uint64_t in);
 
-/* Fills count elements with one of the data shapes, few-valued ones more often than not. */
+/* Fills count elements with one of the data shapes: ordinary numbers, few values, or special bit patterns. */
 void random_elements(random_state *random, st_dtype dtype, void *elements, int64_t count);
 
 typedef struct rank_case {

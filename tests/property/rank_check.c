@@ -347,6 +347,7 @@ int main(int argc, char **argv) {
     for (int i = 0; i < contexts.count; i++) printf(" %s %s", settings.backend, contexts.isa[i]);
     printf("\n");
     int64_t failures = 0, done = 0;
+    for (int i = 0; i < contexts.count && !is_gpu(&settings); i++) failures += check_signaling_nans(contexts.context[i], contexts.isa[i]);
     for (int64_t number = settings.first; number < settings.first + settings.configs; number++) {
         failures += check_case(&settings, &contexts, number, &hash);
         if (number % 4 == 0 || only >= 0)

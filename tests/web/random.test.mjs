@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { load } from '../../build/web/package/spiraltorch.js';
 import { dtypes } from '../../build/web/package/arrays.js';
-import { band, elements, isSame, numberOf, randomFrom, select } from './reference.mjs';
+import { band, elements, isSame, numberOf, ordinaryElements, randomFrom, select } from './reference.mjs';
 
 const configs = Number(process.env.ST_TEST_CONFIGS ?? 2000), first = Number(process.env.ST_TEST_SEED ?? Date.now() % 1e9);
 
@@ -16,8 +16,16 @@ function draw(random) {
         sorted: random.below(4) > 0, nan: random.pick(['greatest', 'least', 'last']), indices: random.pick([Int32Array, BigInt64Array]) };
 }
 
-function check(st, seed) {
-    const drawn = draw(randomFrom(seed)), { kind, dtype, data, rows, cols, k, lo, hi, descending, sorted, nan, indices } = drawn;
+/** One row of ordinary numbers, of any length up to 4,096. Plain arrays become doubles, so those are the most frequent. */
+function drawOrdinary(random) {
+    const dtype = random.pick(['f64', 'f64', 'f32', random.pick(Object.keys(dtypes))]), cols = Math.ceil(2 ** (random.below(1201) / 100));
+    const k = random.pick([1, 1 + random.below(cols)]), lo = random.below(cols - k + 1);
+    return { kind: random.pick(['topk', 'midk', 'bottomk', 'window']), dtype, rows: 1, cols, data: ordinaryElements(random, dtype, cols),
+        k, lo, hi: lo + k, descending: random.below(2) === 1, sorted: random.below(2) === 1, nan: 'greatest', indices: Int32Array };
+}
+
+function check(st, seed, drawFrom) {
+    const drawn = drawFrom(randomFrom(seed)), { kind, dtype, data, rows, cols, k, lo, hi, descending, sorted, nan, indices } = drawn;
     const x = { data, dtype, shape: [rows, cols] }, options = { sorted, nan, indices };
     const got = kind === 'window' ? st.window(x, lo, hi, { ...options, descending }) : st[kind](x, k, options), want = select(drawn);
     const words = `seed ${seed}: ${kind} of ${rows} x ${cols} ${dtype}, k ${k}, window ${lo} to ${hi}, nan ${nan}, sorted ${sorted}`;
@@ -37,11 +45,14 @@ function checkBand(st, seed) {
     assert.ok(isSame(got.values, want.values), words);
 }
 
-for (const name of (process.env.ST_TEST_MODULES ?? 'spiraltorch,spiraltorch-plain').split(',')) {
+const MODULES = 'spiraltorch,spiraltorch-plain,spiraltorch-threads,spiraltorch-threads-extra,spiraltorch-all';
+
+for (const name of (process.env.ST_TEST_MODULES ?? MODULES).split(',')) {
     test(`${name}.wasm gives what sorting gives`, async () => {
         console.log(`ST_TEST_SEED=${first}`);
         const st = await load({ wasm: new URL(`../../build/web/package/${name}.wasm`, import.meta.url), threads: 2 }); // of spiraltorch-threads
-        for (let seed = first; seed < first + configs; seed++) check(st, seed);
+        for (let seed = first; seed < first + configs; seed++) check(st, seed, draw);
+        for (let seed = first; seed < first + 2 * configs; seed++) check(st, seed, drawOrdinary);
         for (let seed = first; seed < first + configs / 4; seed++) checkBand(st, seed);
         st.close();
     });

@@ -72,12 +72,29 @@ export function band({ dtype, data, rows, cols, lower, upper }) {
     return { counts, indices, values: gather(data, places) };
 }
 
-/** Random elements of any bits, or plain numbers, or of few values, so that many are equal; NaN, zeros of both signs and infinities among them. */
+/** The bits of a number in half precision, rounded toward zero. float16 has its limits, and no subnormal numbers. */
+function halfBits(dtype, number) {
+    const [word] = new Uint32Array(Float32Array.of(number).buffer);
+    if (dtype === 'bf16') return word >>> 16;
+    return ((word >>> 16) & 0x8000) | Math.min(Math.max(((word & 0x7fffffff) >>> 13) - ((127 - 15) << 10), 0), 0x7bff);
+}
+
+/** Numbers as programs have them: uniform, normal, skewed, small counts, or half zeros. Only these reach the methods that use a sample. */
+export function ordinaryElements(random, dtype, count) {
+    const uniform = () => (random.bits() + 0.5) / 2 ** 32;
+    const normal = () => Math.sqrt(-2 * Math.log(uniform())) * Math.cos(2 * Math.PI * uniform());
+    const source = random.pick([uniform, normal, () => Math.exp(3 * normal()), () => random.below(30), () => random.below(2) * normal()]);
+    const { Type } = dtypes[dtype], isWideInteger = dtype === 'i64' || dtype === 'u64';
+    const convert = (number) => (dtype.endsWith('f16') ? halfBits(dtype, number) : number * 1000);
+    return Type.from({ length: count }, () => (isWideInteger ? BigInt(Math.round(source() * 1e9)) : convert(source())));
+}
+
+/** Random elements of any bits, or ordinary numbers, or of few values, so that many are equal; NaN, zeros of both signs and infinities among them. */
 export function elements(random, dtype, count) {
     const { Type, size } = dtypes[dtype], words = new Uint32Array(Math.ceil((count * size) / 4) + 2);
-    const few = random.below(4), scale = 2 ** random.below(33);
-    if (few === 3 && dtype === 'f32') return Float32Array.from({ length: count }, () => (random.bits() - 2 ** 31) / scale);
-    if (few === 0 || few === 3) {
+    const few = random.below(4);
+    if (few === 3) return ordinaryElements(random, dtype, count);
+    if (few === 0) {
         for (let i = 0; i < words.length; i++) words[i] = random.bits();
         return new Type(words.buffer, 0, count);
     }
