@@ -4,8 +4,8 @@
 set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
-ci_parts="scaling dask lint syntax asan"
-package_parts="oldest newest examples mpi models package web r docs nvrtc minimal"
+ci_parts="scaling dask lint syntax asan web"
+package_parts="oldest newest examples mpi models package r docs nvrtc minimal"
 other_parts="compilers isa swiftshader firefox openmpi spark r-checks windows macos tsan fuzz arm selection avx512 coverage"
 
 usage() {
@@ -47,6 +47,8 @@ if wanted structure released cli python wgpu gpu-sim examples mpi dask spark mod
 # ASan's Python tests, which `ci` leaves out, use Debian's PyTorch and its like (1.2 GB).
 dependencies=$parts
 if wanted oldest || { wanted asan && [ "$labels" != ci ]; }; then dependencies="$parts debian-peers"; fi
+# Of `web`, `ci` has only the C tests in WebAssembly, which need no browser.
+if wanted web && [ "$labels" != ci ]; then dependencies="$dependencies chromium"; fi
 
 # The variables that tests do not inherit also affect pip, the build and nproc. The progress display needs TERM.
 # shellcheck disable=SC2046 # a list of words

@@ -256,6 +256,7 @@ st_add_pytest(r/package ARGS tests/r -k "not slow" PYTHON bare COST 60)
 st_add_pytest(r-checks/package ARGS tests/r -k slow PYTHON bare PARALLEL)
 
 # ---- WebAssembly -------------------------------------------------------------------------------------------------------
+include(wasm/suites.cmake)
 st_add_test(setup/web_tools COMMAND sh tools/get_web_peers.sh SETUP web_tools)
 if(TARGET spiraltorch_python) # pyright runs on Node, which only this part installs
     st_add_pytest(web/pyright ARGS tests/python/interop/test_typed_guides.py -k pyright NEEDS web_tools COST 10

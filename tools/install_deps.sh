@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # install_deps.sh [PART...] - installs the Debian packages that the build and the quick tests need, and those of the named parts of
-# test.sh. The part `peers` stands for the libraries and data of optional features, and `debian-peers` for Debian's PyTorch, SciPy and
-# Dask. Needs no network if nothing is missing.
+# test.sh. The part `peers` stands for the libraries and data of optional features, `debian-peers` for Debian's PyTorch, SciPy and
+# Dask, and `chromium` for the browser of `web`. Needs no network if nothing is missing.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . tools/packages.sh
@@ -36,14 +36,14 @@ for part in "$@"; do
     syntax | compilers) more=gcc-11 ;;
     lint) more="clang-format-14 clang-tidy-14 shellcheck" ;;
     web | firefox)
-        more=chromium
+        more=
         [ "$part" = web ] || more=firefox-esr
         command -v npm >/dev/null || more="$more nodejs npm"
         ;;
-    r) more="r-base-core make r-cran-xts r-cran-lubridate r-cran-bit64" ;;
+    r) more="r-base-core make r-cran-xts r-cran-lubridate r-cran-bit64 clang-14" ;;
     r-checks) more="r-base-core make r-cran-matrixstats qpdf devscripts clang-14 libclang-rt-14-dev gcc-aarch64-linux-gnu
         libc6-dev-arm64-cross qemu-user-static r-bioc-sparsematrixstats r-bioc-biobase" ;;
-    swiftshader) more=chromium ;;
+    swiftshader | chromium) more=chromium ;;
     fuzz) more="clang-14 libclang-rt-14-dev" ;;
     arm | macos) more="gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static xz-utils" ;;
     windows)

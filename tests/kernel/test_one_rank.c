@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "arranged_rows.h"
+#include "base/code_size.h"
 #include "base/min_max.h"
 #include "cpu/topk/one_rank.h"
 #include "guard_pages.h"
@@ -68,7 +69,8 @@ static void test_byte_select(void **state) {
         size_t missed = 0; /* of normal rows, in their middle half */
         for (int round = 0; choose_isa(isa) && round < ROUNDS; round++) {
             const int is_common = round % 3 == 0;
-            const st_cpu_row row = draw_row((st_dtype)(ST_F32 + below(below(2) == 0 ? 2 : 12)), is_common);
+            const int is_wide_float = ST_SAVES_CODE || below(2) == 0; /* WebAssembly has this search for no other dtype */
+            const st_cpu_row row = draw_row((st_dtype)(ST_F32 + below(is_wide_float ? 2 : 12)), is_common);
             const size_t rank = is_common ? row.length / 4 + below(row.length / 2) : any_rank(&row, row.length);
             const size_t bytes = row.length + ST_BYTE_PADDING;
             void *scratch = st_guarded_place(&scratch_pages, bytes, 1);

@@ -29,8 +29,12 @@ typedef struct kernel_case {
     const char *name, *disabled;
 } kernel_case;
 
+#ifdef __wasm__ /* a module has one kernel */
+static const kernel_case kernel_cases[] = {{"wasm", ""}};
+#else
 static const kernel_case kernel_cases[] = {{"portable", "avx2,dotprod"},     {"dotprod", ""},       {"avx2", "avx512,avxvnni"},
                                            {"avx512", "avx512vnni,avxvnni"}, {"avxvnni", "avx512"}, {"avx512vnni", ""}};
+#endif
 enum { KERNELS = sizeof kernel_cases / sizeof kernel_cases[0] };
 
 /* A context for each kernel that this processor has, and NULL for the others. */

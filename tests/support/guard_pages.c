@@ -3,22 +3,57 @@
 #define _GNU_SOURCE /* MAP_ANONYMOUS */
 #include "guard_pages.h"
 
+#include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 enum { CANARY = 0xa5, MARGIN = 16384 };
 
+/* Each system maps zeroed pages that allow no access, and then changes the access of some. protect returns 0 on success. */
+#if defined(_WIN32)
+#include <windows.h>
+
+static size_t page_size(void) { return 4096; }
+static char *map(size_t bytes) { return VirtualAlloc(NULL, bytes, MEM_RESERVE | MEM_COMMIT, PAGE_NOACCESS); }
+static void unmap(char *base, size_t bytes) { (void)bytes, VirtualFree(base, 0, MEM_RELEASE); }
+
+static int protect(char *first, size_t bytes, int is_writable) {
+    DWORD before;
+    return VirtualProtect(first, bytes, is_writable ? PAGE_READWRITE : PAGE_READONLY, &before) ? 0 : -1;
+}
+#elif defined(__wasm__) /* which cannot protect pages, so only the canaries find writes out of bounds */
+static size_t page_size(void) { return 65536; }
+static void unmap(char *base, size_t bytes) { (void)bytes, free(base); }
+static int protect(char *first, size_t bytes, int is_writable) { return (void)first, (void)bytes, (void)is_writable, 0; }
+
+static char *map(size_t bytes) {
+    char *base = aligned_alloc(page_size(), bytes);
+    return base == NULL ? NULL : memset(base, 0, bytes);
+}
+#else
+#include <sys/mman.h>
+#include <unistd.h>
+
 static size_t page_size(void) { return (size_t)sysconf(_SC_PAGESIZE); }
+static void unmap(char *base, size_t bytes) { munmap(base, bytes); }
+
+static int protect(char *first, size_t bytes, int is_writable) {
+    return mprotect(first, bytes, is_writable ? PROT_READ | PROT_WRITE : PROT_READ);
+}
+
+static char *map(size_t bytes) {
+    char *base = mmap(NULL, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return base == MAP_FAILED ? NULL : base;
+}
+#endif
 
 int st_guarded_open(st_guarded *guarded, size_t size) {
     const size_t page = page_size(), pages = size / page + 1;
     *guarded = (st_guarded){.size = pages * page, .mapped = (pages + 2) * page};
-    char *base = mmap(NULL, guarded->mapped, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (base == MAP_FAILED) return -1;
+    char *base = map(guarded->mapped);
+    if (base == NULL) return -1;
     guarded->first = base + page;
-    if (mprotect(guarded->first, guarded->size, PROT_READ | PROT_WRITE) != 0) {
-        munmap(base, guarded->mapped);
+    if (protect(guarded->first, guarded->size, 1) != 0) {
+        unmap(base, guarded->mapped);
         guarded->first = NULL;
         return -1;
     }
@@ -26,7 +61,7 @@ int st_guarded_open(st_guarded *guarded, size_t size) {
 }
 
 void st_guarded_close(st_guarded *guarded) {
-    if (guarded->first != NULL) munmap(guarded->first - page_size(), guarded->mapped);
+    if (guarded->first != NULL) unmap(guarded->first - page_size(), guarded->mapped);
     *guarded = (st_guarded){0};
 }
 
@@ -57,6 +92,4 @@ int st_guarded_intact(const st_guarded *guarded, const void *place, size_t bytes
     return all_canary((const char *)place - before, before) && all_canary((const char *)place + bytes, after);
 }
 
-int st_guarded_seal(const st_guarded *guarded, int sealed) {
-    return mprotect(guarded->first, guarded->size, sealed ? PROT_READ : PROT_READ | PROT_WRITE);
-}
+int st_guarded_seal(const st_guarded *guarded, int sealed) { return protect(guarded->first, guarded->size, !sealed); }

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "base/code_size.h"
 #include "base/resources.h"
 #include "engine/statistic_job.h"
 #include "failing_host.h"
@@ -132,9 +133,9 @@ static void test_every_method_has_the_bits_of_a_stable_sort(void **state) {
         st_random_fill(&rng, ST_F64, ST_DATA_NORMAL, input, elements);
         const st_statistic_job job = st_order_statistics_job(&request, input, ranks, found);
         const st_statistic_method method = st_statistic_method_of(&job, st_resources_of(context)->isa);
-        if (is_portable(context) && shape->method == ST_METHOD_SAMPLING && shape->count > 3)
+        if (!ST_SAVES_CODE && is_portable(context) && shape->method == ST_METHOD_SAMPLING && shape->count > 3)
             assert_int_not_equal(method, ST_METHOD_SAMPLING);
-        else
+        else if (!ST_SAVES_CODE) /* WebAssembly has fewer methods, whose results are checked all the same */
             assert_int_equal(method, shape->method);
         for (size_t round = 0; round < 3 + 3000000 / (elements + 20000) / ST_SLOWER; round++) {
             check_against_sort(context, &request);
