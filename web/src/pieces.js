@@ -9,19 +9,31 @@ const PIECE_BYTES = 1 << 17, THREAD_BYTES = 1 << 19, SIDE_BY_SIDE = 4;
 /** A row is streamed (isLong) if it has over LONG_ROW_BYTES bytes, and at most 1 / FEW_OF of its elements have to be kept. */
 const LONG_ROW_BYTES = 1 << 20, FEW_OF = 64;
 
-/** Returns the addresses of an input and of extra space. The input is copied unless it is already in the module's memory. */
-export function bring(instance, { data, dtype }, sizes) {
-    const lies = data.buffer === instance.memory.buffer ? data.byteOffset : undefined;
-    const [copied, ...places] = instance.lay([lies === undefined ? data.length * dtype.size : 0, ...sizes]);
-    if (lies === undefined) {
-        instance.view(dtype.Type, copied, data.length).set(Array.isArray(data) ? data : new dtype.Type(data.buffer, data.byteOffset, data.length));
-    }
-    return [lies ?? copied, ...places];
+/**
+ * Records the `length` of an input, and its `address` if it is in the module's memory. Returns the input. Call this before any export: growth
+ * of the memory empties a view of it, but moves nothing.
+ */
+export function pin(instance, input) {
+    input.length = input.data.length;
+    input.address = input.data.buffer === instance.memory.buffer ? input.data.byteOffset : undefined;
+    return input;
 }
 
-/** Returns an input of `rows` rows that views the elements [from, to) of `input`, without a copy. */
+/** Returns the addresses of a pinned input and of extra space. The input is copied unless it is already in the module's memory. */
+export function bring(instance, { data, dtype, length, address }, sizes) {
+    const [copied, ...places] = instance.lay([address === undefined ? length * dtype.size : 0, ...sizes]);
+    if (address === undefined) {
+        instance.view(dtype.Type, copied, length).set(Array.isArray(data) ? data : new dtype.Type(data.buffer, data.byteOffset, length));
+    }
+    return [address ?? copied, ...places];
+}
+
+/** Returns a pinned input of `rows` rows that views the elements [from, to) of another, without a copy. */
 export function partOf(input, from, to, rows) {
-    return from === 0 && to >= input.data.length ? input : { ...input, rows, data: input.data.subarray(from, to) };
+    const { data, dtype, address } = input, length = Math.min(to, input.length) - from;
+    if (length === input.length) return input;
+    if (address === undefined) return { ...input, rows, length, data: data.subarray(from, to) };
+    return { ...input, rows, length, data: undefined, address: address + from * dtype.size };
 }
 
 /** Converts a selection to the arguments of a stream: the ranks [first, last), and `how` with DESCENDING set to match. */
@@ -47,7 +59,7 @@ function selectLong(instance, context, input, request, result) {
         try {
             for (let at = row * cols, end = at + cols; at < end; at += some) {
                 const piece = partOf(input, at, Math.min(at + some, end), 1);
-                instance.check(push(stream, bring(instance, piece, [])[0], piece.data.length));
+                instance.check(push(stream, bring(instance, piece, [])[0], piece.length));
             }
             const [values, indices] = instance.lay([width * dtype.size, width * 8]);
             instance.check(finish(stream, values, indices, width));
@@ -71,10 +83,10 @@ function selectLong(instance, context, input, request, result) {
  * isWhole forbids splitting the input into chunks, so that an error message gives the right row number.
  */
 export function select(instance, context, input, request) {
-    const { dtype, rows, cols } = input, { kind, how, lo, hi, IndexType, isWhole } = request, threads = instance.exports.threads(context);
+    const { dtype, rows, cols } = pin(instance, input), { kind, how, lo, hi, IndexType, isWhole } = request, threads = instance.exports.threads(context);
     const width = Math.min(Math.max(hi - lo, 0), cols); // of what the library refuses, any
     const result = { values: new input.Type(rows * width), indices: new IndexType(rows * width) };
-    const isHere = isWhole || input.data.buffer === instance.memory.buffer;
+    const isHere = isWhole || input.address !== undefined;
     if (!isHere && isLong(input, request)) return selectLong(instance, context, input, request, result);
     const rowBytes = cols * dtype.size, fitting = Math.floor((threads === 1 ? PIECE_BYTES : threads * THREAD_BYTES) / rowBytes);
     const atOnce = isHere ? rows : Math.max(fitting, rowBytes > PIECE_BYTES ? 1 : SIDE_BY_SIDE);

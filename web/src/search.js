@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // search.js - the vector index of include/spiraltorch/index.h, in WebAssembly memory.
-import { arrayOf, atMost31Bits, countOf, dtypeByNumber, dtypes, flag, optionsOf, rowsOf, word, wrongType } from './arrays.js';
+import { arrayOf, atMost31Bits, countOf, dtypeByNumber, dtypes, flag, optionsOf, word, wrongType } from './arrays.js';
 import { bytesOf, released } from './module.js';
-import { bring, partOf } from './pieces.js';
+import { bring, partOf, pin } from './pieces.js';
+import { noteDtype, vectorsOf, warnOfRounding } from './vectors.js';
 
 /** As include/spiraltorch/nearest.h numbers them. */
 const metrics = ['l2', 'dot', 'cosine', 'hamming'];
@@ -12,38 +13,6 @@ const PIECE_BYTES = 1 << 25;
 
 /** The state of each result of Index.filter. */
 const filterStates = new WeakMap();
-
-/** float32 moves only numbers above 32,768 by this much. Embeddings stay far below that, but coordinates and dates do not. */
-const ROUNDING_TOLERANCE = 0.001;
-
-let hasWarnedOfRounding = false;
-
-/** Warns, once, if float32 is too coarse for these numbers. */
-function warnOfRounding(data, argument) {
-    if (hasWarnedOfRounding || !data.some((value) => Math.abs(Math.fround(value) - value) > ROUNDING_TOLERANCE)) return;
-    hasWarnedOfRounding = true;
-    console.warn(`${argument}: the index rounds to float32, which moves a number by more than ${ROUNDING_TOLERANCE}, so it may find wrong neighbors; `
-        + 'create it from a Float64Array, and pass queries as one');
-}
-
-/** Converts 64-bit integers, which the engine does not search, to float64. */
-function toDoubles(found, argument) {
-    const data = Float64Array.from(found.data, Number), lost = found.data.findIndex((value, i) => value !== BigInt(data[i]));
-    if (lost >= 0) throw new RangeError(`${argument}: ${found.data[lost]} would be rounded in float64; subtract a common offset`);
-    return { ...found, data, dtype: dtypes.f64, Type: Float64Array };
-}
-
-/** Validates vectors. A plain array is converted to the dtype `plain`. */
-function vectorsOf(x, argument, plain) {
-    const found = rowsOf(x, argument), { data, dtype } = found;
-    if (dtype.name.endsWith('64') && dtype !== dtypes.f64) return toDoubles(found, argument);
-    if (Array.isArray(x) && x.length === 0) found.rows = 0;
-    if (!Array.isArray(x.data ?? x) || plain === dtype) return found;
-    const narrow = new plain.Type(data), lost = narrow.findIndex((value, i) => (plain === dtypes.f32 ? isFinite(value) !== isFinite(data[i]) : value !== data[i]));
-    if (lost >= 0) throw new RangeError(`${argument}: ${data[lost]} does not fit ${plain.name}`);
-    if (plain === dtypes.f32) warnOfRounding(data, argument);
-    return { ...found, data: narrow, dtype: plain, Type: plain.Type };
-}
 
 /** Validates one id or an iterable of them. `data` has their int64 values, or their NUL-terminated UTF-8. */
 function idsOf(given, argument) {
@@ -62,6 +31,12 @@ function putIds(instance, { count, isText, data }, address) {
     const text = instance.put(data, address + 8 * count), names = instance.view(Uint32Array, address, count);
     for (let i = 0, at = 0; i < count; i++, at = data.indexOf(0, at) + 1) names[i] = text + at;
     return [0, address];
+}
+
+/** Copies the pinned bytes of a saved index to a block that the index will own, and returns its address. */
+function copyOfFile(instance, { data, length, address }) {
+    const block = instance.allocate(length);
+    return instance.put(address === undefined ? data : instance.view(Uint8Array, address, length), block);
 }
 
 /** Returns a function that closes an index and its filters. It is made here so that it does not keep the index from being collected. */
@@ -110,9 +85,9 @@ class Index {
         if (isFile && ids !== undefined) throw new TypeError('ids: a saved index has its own; leave them out');
         const given = ids === undefined ? undefined : idsOf(ids, 'ids');
         const { instance, context } = extension.ready('index_open') ?? await extension.open('index_open', input), { exports } = instance;
-        if (input.data.buffer === instance.memory.buffer) input.data = input.data.slice(); // the memory may grow, which detaches it
+        pin(instance, input);
         const index = new Index(instance, context, instance.result(isFile
-            ? exports.index_load(context(), instance.put(input.data, instance.allocate(input.data.length)), input.data.length, noFirstPass)
+            ? exports.index_load(context(), copyOfFile(instance, input), input.length, noFirstPass)
             : exports.index_open(context(), code, noFirstPass)));
         try {
             if (!isFile) index.#fill(input, given);
@@ -156,13 +131,13 @@ class Index {
     add(vectors, options) {
         const { ids, replace = false } = optionsOf(options, ['ids', 'replace']), given = ids === undefined ? undefined : idsOf(ids, 'ids');
         const plain = this.metric === 'hamming' ? this.#info.dtype ?? dtypes.u8 : this.#info.dtype ? dtypes.f64 : dtypes.f32;
-        const input = vectorsOf(vectors, 'vectors', plain);
+        const input = pin(this.#instance, vectorsOf(vectors, 'vectors', plain, this.#info.dtype));
         if (this.#info.dtype === dtypes.f32 && input.dtype !== dtypes.f32) warnOfRounding(input.data, 'vectors');
         return this.#add(input, given, flag(replace, 'replace'), (address, count) => this.#idsAt(address, count));
     }
 
     remove(ids) {
-        const removed = this.#withIds(ids, 'ids', 0, (exports, handle, list, found) => this.#instance.result(exports.index_remove(handle, ...list, found)));
+        const removed = this.#withIds(this.#idsOf(ids, 'ids'), 0, (exports, handle, list, found) => this.#instance.result(exports.index_remove(handle, ...list, found)));
         if (removed > 0) this.#changed();
         return removed;
     }
@@ -175,14 +150,14 @@ class Index {
         const { dtype, cols, hasNames } = this.#info;
         if (typeof id === 'object') throw wrongType('id', 'one integer or string', id);
         if (this.#open && (!dtype || (typeof id === 'string') !== hasNames)) return undefined;
-        return this.#withIds(id, 'id', cols * dtype.size, (exports, handle, [ids, names], elements) => {
+        return this.#withIds(this.#idsOf(id, 'id'), cols * dtype.size, (exports, handle, [ids, names], elements) => {
             const found = this.#instance.result(exports.index_get(handle, ids, names, elements));
-            return found ? this.#instance.take(dtype.Type, elements, cols) : undefined;
+            return found ? noteDtype(this.#instance.take(dtype.Type, elements, cols), dtype) : undefined;
         });
     }
 
     filter(ids) {
-        const state = this.#openFilter(ids, 'ids'), filter = Object.freeze({ free: state.close });
+        const state = this.#openFilter(this.#idsOf(ids, 'ids')), filter = Object.freeze({ free: state.close });
         filterStates.set(filter, state);
         released?.register(filter, state.close);
         return filter;
@@ -191,16 +166,22 @@ class Index {
     search(queries, k, options) {
         const { keep, search, leaveOut } = optionsOf(options, ['keep', 'search', 'leaveOut']), temporary = [];
         countOf(atMost31Bits(k), 'k');
-        const mask = keep === undefined ? undefined : this.#maskOf(keep), { dtype, metric } = this.#info;
-        const isWide = [dtypes.f64, dtypes.i32, dtypes.u32].includes(dtype);
-        const input = vectorsOf(queries, 'queries', metric === 'hamming' ? dtype ?? dtypes.u8 : isWide ? dtypes.f64 : dtypes.f32);
-        if (input.data.buffer === this.#instance.memory.buffer) input.data = input.data.slice();
+        const { dtype, metric } = this.#info, isWide = [dtypes.f64, dtypes.i32, dtypes.u32].includes(dtype);
+        const plain = metric === 'hamming' ? dtype ?? dtypes.u8 : isWide ? dtypes.f64 : dtypes.f32;
+
+        // All arrays are read first, because each filter may grow this module's memory, and `keep` that of any.
+        const input = vectorsOf(queries, 'queries', plain, dtype);
+        if (keep !== undefined) input.data = input.data.slice();
+        pin(this.#instance, input);
+        const lists = Object.entries({ search, leaveOut }).map(([name, ids]) =>
+            ({ name, ids, given: ids === undefined || filterStates.has(ids) ? undefined : this.#idsOf(ids, name) }));
+        const mask = keep === undefined ? undefined : this.#maskOf(keep);
         this.#checkCols(input, 'queries');
         try {
-            const filters = Object.entries({ search, leaveOut }).map(([name, ids]) => {
+            const filters = lists.map(({ name, ids, given }) => {
                 if (ids === undefined) return 0;
-                const state = filterStates.get(ids) ?? this.#openFilter(ids, name);
-                if (!filterStates.has(ids)) temporary.push(state);
+                const state = given ? this.#openFilter(given) : filterStates.get(ids);
+                if (given) temporary.push(state);
                 if (this.#open && !this.#filters.has(state)) throw new TypeError(`${name}: the filter has been freed, or belongs to another index`);
                 return state.handle;
             });
@@ -267,16 +248,21 @@ class Index {
         });
     }
 
-    /** Calls use(exports, handle, [ids, names, count], scratch). The scratch memory has `bytes`, and at least 8 per id. */
-    #withIds(ids, argument, bytes, use) {
+    /** Like idsOf, but also checks that the ids are of this index's kind. */
+    #idsOf(ids, argument) {
         const given = idsOf(ids, argument), { dtype, hasNames } = this.#info;
         if (dtype && given.count > 0 && given.isText !== hasNames) throw new TypeError(`${argument}: the ids of this index are ${hasNames ? 'strings' : 'integers'}`);
+        return given;
+    }
+
+    /** Calls use(exports, handle, [ids, names, count], scratch). The scratch memory has `bytes`, and at least 8 per id. */
+    #withIds(given, bytes, use) {
         return this.#call([given.bytes, Math.max(bytes, 8 * given.count)], (exports, handle, [list, scratch]) =>
             use(exports, handle, [...putIds(this.#instance, given, list), given.count], scratch));
     }
 
-    #openFilter(ids, argument) {
-        const filter = this.#withIds(ids, argument, 0, (exports, handle, list) => exports.filter_open(handle, ...list));
+    #openFilter(given) {
+        const filter = this.#withIds(given, 0, (exports, handle, list) => exports.filter_open(handle, ...list));
         return trackFilter(this.#instance.exports, this.#context, this.#instance.result(filter), this.#filters);
     }
 

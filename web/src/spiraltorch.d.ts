@@ -124,7 +124,10 @@ export interface EngineArray<T extends Elements = Elements> extends Rows<T> {
     readonly length: number;
     readonly shape: readonly number[];
     readonly dtype: DType;
-    /** Read this property again after every call, because memory growth detaches older views. With threads, it uses a SharedArrayBuffer. */
+    /**
+     * Read this property again after every call, because memory growth detaches older views. With threads, it uses a SharedArrayBuffer.
+     * This view keeps the array from being garbage-collected, but a subarray of it does not.
+     */
     readonly data: T;
     free(): void;
 }
@@ -211,7 +214,10 @@ export interface Index {
     /** Removes vectors, and returns how many existed. The row numbers of later vectors decrease; their ids stay. */
     remove(ids: Ids): number;
     has(id: Id): boolean;
-    /** Returns a copy of a vector, or undefined. */
+    /**
+     * Returns a copy of a vector, or undefined. For f16 and bf16, this is a Uint16Array of bit patterns, which every index reads as its
+     * numbers. Any other Uint16Array holds integers, so pass a copy or a subarray of it as { data, dtype }.
+     */
     get(id: Id): Elements | undefined;
     filter(ids: Ids): IndexFilter;
     /** Returns the index as a file for SpiralTorch.index and Python's Index.load. It contains no removed vectors. */

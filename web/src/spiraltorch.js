@@ -6,7 +6,7 @@ import { Extension } from './extension.js';
 import { Transforms } from './fft.js';
 import { findAdapter, Gpu } from './gpu.js';
 import { closed, locate, locateAll, released } from './module.js';
-import { bring, select } from './pieces.js';
+import { bring, pin, select } from './pieces.js';
 import { openIndex } from './search.js';
 import { quantile, rollingMad, rollingQuantile, rollingRank } from './statistics.js';
 import { openCpu } from './threads.js';
@@ -24,6 +24,9 @@ const MOST_THREADS = 64;
 
 /** The smallest module that uses a SIMD instruction (i8x16.splat). It validates only if the runtime supports WebAssembly SIMD. */
 const simdProbe = new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0, 1, 4, 1, 96, 0, 0, 3, 2, 1, 0, 10, 9, 1, 7, 0, 65, 0, 253, 15, 26, 11]);
+
+/** The EngineArray of each view. It must not be collected, which frees its memory, while a program holds the view. */
+const owners = new WeakMap();
 
 /** An array in the module's memory, which calls read without a copy. */
 class EngineArray {
@@ -47,6 +50,7 @@ class EngineArray {
         if (this.#address === 0) throw new TypeError('array: it has been freed');
         if (this.#view === undefined || this.#view.buffer !== this.#instance.memory.buffer) {
             this.#view = this.#instance.view(dtypes[this.dtype].Type, this.#address, this.length);
+            owners.set(this.#view, this);
         }
         return this.#view;
     }
@@ -96,11 +100,11 @@ class Stream {
     }
 
     push(chunk) {
-        const handle = this.#open, instance = this.#instance, x = rowsOf(chunk, 'chunk');
+        const handle = this.#open, instance = this.#instance, x = pin(instance, rowsOf(chunk, 'chunk'));
         if (x.dtype !== this.#dtype && x.Type !== this.#dtype.Type) {
             throw new TypeError(`chunk: the stream takes ${this.#dtype.name}, and this is ${x.dtype.name}`);
         }
-        instance.within(() => instance.check(instance.exports.stream_push(handle, bring(instance, x, [])[0], x.data.length)));
+        instance.within(() => instance.check(instance.exports.stream_push(handle, bring(instance, x, [])[0], x.length)));
         return this;
     }
 
@@ -178,12 +182,12 @@ class Engine {
 
     /** Returns each row's elements with lower <= value <= upper, in index order, and in `counts` their number per row. */
     compact(x, lower, upper, options) {
-        const instance = this.#instance, input = rowsOf(x), { dtype, rows, cols } = input;
+        const instance = this.#instance, input = pin(instance, rowsOf(x)), { dtype, rows, cols } = input;
         const IndexType = indexTypeOf(optionsOf(options, ['indices']).indices);
         const bounds = boundsOf(lower, upper, dtype);
         const how = howOf({ indices: IndexType });
         return instance.within(() => {
-            let room = Math.min(input.data.length, BAND_ROOM);
+            let room = Math.min(input.length, BAND_ROOM);
             for (;;) {
                 const [at, both, counts, values, indices] = bring(instance, input, [2 * dtype.size, rows * 8, room * dtype.size,
                     room * IndexType.BYTES_PER_ELEMENT]);

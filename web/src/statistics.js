@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // statistics.js - quantiles of rows, and statistics of moving windows.
 import { countOf, dtypeByNumber, dtypes, flag, isList, optionsOf, rowsOf, word, wrongType } from './arrays.js';
-import { bring } from './pieces.js';
+import { bring, pin } from './pieces.js';
 
 /** In the order of include/spiraltorch/quantile.h, rolling.h and web/src/rolling.c. */
 const methods = ['linear', 'lower', 'higher', 'midpoint', 'nearest', 'inverted_cdf', 'averaged_inverted_cdf', 'closest_observation',
@@ -37,7 +37,8 @@ function plainRowOf(x) {
 
 export function quantile(instance, context, x, q, options) {
     const { method = 'linear', nan = 'propagate' } = optionsOf(options, ['method', 'nan']), points = pointsOf(q), count = points.length;
-    const rules = [word(method, methods, 'method'), word(nan, nanRules, 'nan')], input = plainRowOf(x) ?? rowsOf(x), { dtype, rows, cols } = input;
+    const rules = [word(method, methods, 'method'), word(nan, nanRules, 'nan')];
+    const input = pin(instance, plainRowOf(x) ?? rowsOf(x)), { dtype, rows, cols } = input;
     const Type = dtype.name === 'f32' || dtype.name.endsWith('f16') ? Float32Array : Float64Array;
     const found = cols === 0 ? points.map(() => new Type(rows).fill(NaN)) : instance.within(() => {
         const [at, list, values] = bring(instance, input, [count * 8, count * rows * 8]);
@@ -73,6 +74,7 @@ async function roll(extension, x, window, options, statistic, method, parameters
     const times = columnOf(options.times, cols, 'times', BigInt64Array, timeOf);
     const groups = columnOf(options.by, cols, 'by', Int32Array, (key) => codes.get(key) ?? codes.set(key, codes.size).size - 1);
     const { instance, context } = extension.ready('rolling') ?? await extension.open('rolling', input);
+    pin(instance, input);
     return instance.within(() => {
         const lists = [Float64Array.from(parameters), times, groups];
         const [at, values, ...addresses] = bring(instance, input, [count * rows * cols * 8, ...lists.map((list) => list?.byteLength ?? 0)]);
