@@ -71,6 +71,42 @@ test('random frames from a neighbor change nothing, and are reported', async (t)
     assert.ok(warnings.some((text) => /too large/.test(text)) && warnings.length > 3);
 });
 
+/** Makes the first two WebSockets lead to each other, with the greeting that a listener would send. Their agents need the ids 0 and 1. */
+function joinSockets(t) {
+    const sockets = [], original = Object.getOwnPropertyDescriptor(globalThis, 'WebSocket');
+    class Socket {
+        bufferedAmount = 0;
+        constructor() { sockets.push(this); }
+        send(frame) { sockets.find((each) => each !== this).onmessage?.({ data: frame.buffer }); }
+        close() {}
+    }
+    Object.defineProperty(globalThis, 'WebSocket', { configurable: true, value: Socket });
+    t.after(() => original ? Object.defineProperty(globalThis, 'WebSocket', original) : delete globalThis.WebSocket);
+    return () => sockets.forEach((socket, id) => socket.onmessage({ data: Uint8Array.of(...Buffer.from('id'), 1 - id, 0, 0, 0, 0, 0, 0, 0).buffer }));
+}
+
+for (const [steps, expected] of [[[100, 200], 1], [[200, 100], 1], [[100, 103], 0]]) {
+    test(`after ${steps.join(' and ')} steps, settle warns ${expected} times of an uneven finish`, async (t) => {
+        const greet = joinSockets(t), models = steps.map(() => new Float32Array(1)), warnings = steps.map(() => []), agents = [];
+        for (const [id, w] of models.entries()) {
+            agents.push(await Agent.create({ w }, { id, neighbours: 'ws://127.0.0.1:1', share: 1, onWarning: (text) => warnings[id].push(text) }));
+            t.after(() => agents[id].close());
+        }
+        greet();
+        for (let step = 0; step < Math.max(...steps); step++) {
+            agents.forEach((agent, id) => {
+                const updates = Number(step < steps[id]);
+                models[id][0] += updates;
+                agent.step(updates);
+            });
+        }
+
+        for (let round = 0; round < 2; round++) await Promise.all(agents.map((agent) => agent.settle({ tolerance: 1e-4 })));
+        assert.deepEqual(warnings.map((each) => each.length), [expected, expected]);
+        for (const text of warnings.flat()) assert.match(text, /stop training while another went on.*harmless with IID data/);
+    });
+}
+
 /** Opens the demo page, and starts it. Its latest report is `last`. */
 async function join(browser, address, token, label) {
     const tab = await browser.open('/site/mesh/index.html');

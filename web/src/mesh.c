@@ -59,11 +59,11 @@ WEB_EXPORT(agent_read) st_status web_agent_read(st_agent *agent, const void *mes
     return st_agent_read(agent, message, size);
 }
 
-/* Writes is_settled, is_joining, has_rejoined, scale and pace. */
+/* Writes is_settled, is_joining, has_rejoined, scale, pace and has_uneven_finish. */
 WEB_EXPORT(agent_status) void web_agent_status(const st_agent *agent, double *fields) {
     st_agent_info info = {.struct_size = sizeof info};
     (void)st_agent_get_info(agent, &info);
-    const double all[] = {info.is_settled, info.is_joining, info.has_rejoined, info.scale, info.pace};
+    const double all[] = {info.is_settled, info.is_joining, info.has_rejoined, info.scale, info.pace, info.has_uneven_finish};
     memcpy(fields, all, sizeof all);
 }
 

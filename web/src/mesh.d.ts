@@ -46,7 +46,10 @@ export class Agent {
      * to the event loop between calls, so that messages can arrive. Throws a RangeError if a value is not finite or beyond 2^28.
      */
     step(updates?: number): void;
-    /** Resolves once all agents are settling and agree within `tolerance` (1e-6). Rejects after `timeout` seconds, or if a neighbor refuses. */
+    /**
+     * Resolves once all agents are settling and agree within `tolerance` (1e-6). Rejects after `timeout` seconds, or if a neighbor refuses.
+     * Warns once if this agent or a neighbor stopped training while another went on, which is harmless only with IID data.
+     */
     settle(options?: { tolerance?: number; timeout?: number }): Promise<void>;
     close(): void;
 }

@@ -9,6 +9,8 @@ const LIMIT = 2 ** 28, PIECE = 2 ** 17; // of mesh.h
 const FIRST_PAUSE = 0.25, LONGEST_PAUSE = 8; // seconds before an unanswered request is repeated; they double
 const FAREWELL = 2; // seconds that a settled agent stays for neighbors that do not know yet
 const UNEQUAL_PACES = 3; // the ratio from which agents without a share warn
+const UNEVEN_FINISH = 'saw an agent stop training while another went on, so the model may have forgotten the data of the one that stopped. '
+    + 'This is harmless with IID data. Otherwise, train all agents until one deadline, with a share and a learning rate that decays toward it';
 const OPTIONS = ['id', 'neighbours', 'token', 'run', 'share', 'joins', 'damping', 'patience', 'onWarning', 'wasm'];
 
 const now = () => performance.now() / 1000;
@@ -159,8 +161,8 @@ export class Agent {
 
     #status() {
         this.#instance.exports.agent_status(this.#agent, this.#fields);
-        const [isSettled, isJoining, hasRejoined, scale, pace] = this.#instance.view(Float64Array, this.#fields, 5);
-        return { isSettled: !!isSettled, isJoining: !!isJoining, hasRejoined: !!hasRejoined, scale, pace };
+        const [isSettled, isJoining, hasRejoined, scale, pace, hasUnevenFinish] = this.#instance.view(Float64Array, this.#fields, 6);
+        return { isSettled: !!isSettled, isJoining: !!isJoining, hasRejoined: !!hasRejoined, scale, pace, hasUnevenFinish: !!hasUnevenFinish };
     }
 
     #link(id) {
@@ -271,12 +273,13 @@ export class Agent {
                 hasAnnounced = true;
             }
             this.#stepping(0);
-            const { isSettled, isJoining } = this.#status(), links = this.#links();
+            const { isSettled, isJoining, hasUnevenFinish } = this.#status(), links = this.#links();
             const refused = this.#peers.find(({ refusal, dialer }) => refusal || dialer.rejection);
             if (refused) throw new Error(`agent ${this.id}: ${refused.dialer.rejection || `${refused.dialer.address} ${refused.refusal}`}`);
             farewell = isSettled ? Math.min(farewell, now() + FAREWELL) : Infinity;
             if (isSettled && (now() > farewell || links.every((link) => link.isSettled))) {
                 for (const { dialer } of missing) this.#warn(`has settled without ${dialer.address}, whose model may differ`);
+                if (hasUnevenFinish) this.#warn(UNEVEN_FINISH);
                 return;
             }
             if (isJoining && now() > patientUntil && !links.some((link) => link.exchanges)) {
