@@ -28,7 +28,7 @@ enum { DEFAULT_LABELED_PEAKS = 5, DEFAULT_SEGMENT = 256 };
 typedef struct fft_args {
     const char *path, *output, *order_text, *differint_text, *rate_text, *device, *time, *time_format, *picture, *spectrogram;
     int64_t axis, peaks, threads, segment;
-    int32_t inverse, real, has_peaks, json, quiet, density, is_plain, has_window, is_spectral, has_method, day, has_day, time_as;
+    int32_t inverse, real, has_peaks, json, quiet, density, window, has_window, is_spectral, has_method, day, has_day, time_as;
     double order, rate;
     st_plot_range range;
     st_text_setup text;
@@ -64,11 +64,21 @@ static void warn_of_channels(const st_signal *signal) {
 static int wants_times(const fft_args *want) { return want->time == NULL || strcmp(want->time, "none") != 0; }
 
 /* Whether a requested output uses the samples directly, without fitting, and so cannot tolerate missing values. */
-static int needs_all_rows(const fft_args *want) { return wants_transform(want) || want->density || want->is_plain; }
+static int needs_all_rows(const fft_args *want) { return wants_transform(want) || want->density || want->window == ST_WINDOW_NONE; }
 
 /* Too few numbers cannot be fitted. */
 static int has_plain_peaks(const fft_args *want, const st_signal *signal) {
-    return want->is_plain || signal->cols < ST_TONES_LEAST_NUMBERS;
+    return want->window == ST_WINDOW_NONE || signal->cols < ST_TONES_LEAST_NUMBERS;
+}
+
+/* Half the rate of the usual step. Irregular samples could show higher frequencies, but those are not searched. */
+static void name_highest_frequency(const st_signal *signal, char *text, size_t room) {
+    const double highest = st_signal_rate(signal) / 2;
+    const st_calendar_unit *calendar = st_calendar_unit_of_transform(signal, signal->cols);
+    if (calendar != NULL)
+        snprintf(text, room, "%.4g Hz (%.4g per %s)", highest, highest * calendar->seconds, calendar->name);
+    else
+        snprintf(text, room, "%.4g%s", highest, signal->is_in_seconds ? " Hz" : "");
 }
 
 /* Prints a note on how the time column was interpreted, if that affects the results or --time would change them. */
@@ -87,10 +97,10 @@ static void report_time_column(const fft_args *want, const st_signal *signal) {
     const int are_used = !wants_transform(want) && !want->density && !has_plain_peaks(want, signal);
     const double span = round(signal->places[signal->cols - 1] + 1);
     if (span != (double)signal->cols) snprintf(spacing, sizeof spacing, "%lld times over %.0f steps of", (long long)signal->cols, span);
-    st_signal_note(signal, "rows are uneven: column %s has %s %.7g%s; %s%s", column, spacing, step, unit,
-                   are_used ? "these times are used (--time none assumes even spacing)"
-                            : "even spacing is assumed, which shifts frequencies (fitted --peaks use the times)",
-                   are_used ? hint : "");
+    char highest[2 * ST_SIGNAL_NAME], use[256] = "even spacing is assumed, which shifts frequencies (fitted --peaks use the times)";
+    name_highest_frequency(signal, highest, sizeof highest);
+    if (are_used) snprintf(use, sizeof use, "these times are used (--time none assumes even spacing), for frequencies up to %s", highest);
+    st_signal_note(signal, "rows are uneven: column %s has %s %.7g%s; %s%s", column, spacing, step, unit, use, are_used ? hint : "");
 }
 
 static int read_signal(const fft_args *want, st_input *input, st_signal *signal) {
@@ -147,22 +157,44 @@ static int create_context(const fft_args *want, const st_input *input, st_contex
     return st_setup_context(name, st_setup_context_options(want->threads, &host, on_cpu), want->device, context);
 }
 
-static int analyse(const fft_args *want, const st_signal *signal, st_context *context) {
+static int64_t density_segment(const fft_args *want, const st_signal *signal) {
+    const int64_t segment = want->segment > 0 ? want->segment : DEFAULT_SEGMENT;
+    return segment < signal->cols ? segment : signal->cols;
+}
+
+/* Plots have the unit that a terminal would show for their peaks, or else for the density. */
+static int draw_plots(const fft_args *want, const st_signal *signal, st_context *context, const st_peaks *peaks, const st_signal *density) {
+    st_signal_plot plot = {.signal = signal, .context = context, .range = &want->range, .window = (st_window)want->window};
+    const int follows_peaks = want->has_peaks || (want->picture && !want->density);
+    plot.calendar =
+        follows_peaks ? st_calendar_unit_of_peaks(signal, peaks) : st_calendar_unit_of_transform(signal, density_segment(want, signal));
+
+    plot.path = want->picture;
+    plot.segment = density_segment(want, signal);
+    const int status = want->picture ? st_signal_draw_spectrum(&plot, peaks, want->density ? density : NULL) : ST_CLI_OK;
+    if (status != ST_CLI_OK || !want->spectrogram) return status;
+
+    plot.path = want->spectrogram;
+    plot.segment = want->segment;
+    return st_signal_draw_spectrogram(&plot);
+}
+
+static int analyse(const fft_args *want, st_signal *signal, st_context *context) {
     st_results how = {.output = want->output, .json = want->json, .has_frequencies = 1};
     st_peaks peaks = {.peaks = NULL};
     st_signal density = {.numbers = NULL};
     int status = ST_CLI_OK;
-    if (want->has_peaks || want->picture)
-        status =
-            st_peaks_find(signal, context, want->has_peaks ? want->peaks : DEFAULT_LABELED_PEAKS, has_plain_peaks(want, signal), &peaks);
-    if (status == ST_CLI_OK && want->density) {
-        how.segment = want->segment > 0 ? want->segment : DEFAULT_SEGMENT;
+    if (want->density) {
+        how.segment = density_segment(want, signal);
         status = st_signal_density(signal, context, &how.segment, &density);
     }
-    const st_signal_plot spectrum = {want->picture, signal, context, &want->range, how.segment};
-    const st_signal_plot spectrogram = {want->spectrogram, signal, context, &want->range, want->segment};
-    if (status == ST_CLI_OK && want->picture) status = st_signal_draw_spectrum(&spectrum, &peaks, want->density ? &density : NULL);
-    if (status == ST_CLI_OK && want->spectrogram) status = st_signal_draw_spectrogram(&spectrogram);
+
+    const st_window window = has_plain_peaks(want, signal) ? ST_WINDOW_NONE : (st_window)want->window;
+    if (status == ST_CLI_OK && (want->has_peaks || want->picture))
+        status = st_peaks_find(signal, context, want->has_peaks ? want->peaks : DEFAULT_LABELED_PEAKS, window, &peaks);
+    if (status == ST_CLI_OK && want->has_peaks) st_peaks_note(signal, &peaks);
+    if (status == ST_CLI_OK) status = draw_plots(want, signal, context, &peaks, &density);
+
     if (status == ST_CLI_OK && want->has_peaks) status = st_results_put_peaks(&how, signal, &peaks);
     if (status == ST_CLI_OK && want->density) status = st_results_put_signal(&how, &density);
     st_peaks_free(&peaks);
@@ -181,6 +213,7 @@ static int transform(const fft_args *want, st_signal *signal, st_context *contex
                                      .step = 1 / st_signal_rate(signal)};
     const st_results how = {
         .output = want->output, .json = want->json, .has_frequencies = signal->rate > 0 && !want->inverse && change.form == ST_FFT_COMPLEX};
+
     const int status = st_signal_transform(signal, context, &change);
     if (status == ST_CLI_OK && want->real) st_signal_keep_real(signal);
     return status == ST_CLI_OK ? st_results_put_signal(&how, signal) : status;
@@ -192,7 +225,7 @@ static int execute(const fft_args *want) {
     st_context *context = NULL;
     int status = read_signal(want, &input, &signal);
     if (status == ST_CLI_OK) status = create_context(want, &input, &context);
-    if (want->is_plain || want->density) { /* rows as they stand */
+    if (want->window == ST_WINDOW_NONE || want->density) { /* rows as they stand */
         free(signal.places);
         signal.places = NULL;
     }
@@ -295,7 +328,7 @@ static int32_t add_text_options(st_text_setup *text, st_option *options) {
 }
 
 int st_cli_fft(int argc, char **argv) {
-    fft_args want = {.axis = -1};
+    fft_args want = {.axis = -1, .window = ST_WINDOW_DEFAULT};
     const st_option own[] = {
         {"output", 'o', ST_OPTION_TEXT, "OUT.npy", "write the result as a .npy array, atomically", &want.output, 0, 0, NULL, NULL},
         {"inverse", 0, ST_OPTION_FLAG, NULL, "inverse transform; the result is complex", &want.inverse, 0, 0, NULL, NULL},
@@ -307,11 +340,13 @@ int st_cli_fft(int argc, char **argv) {
         {"peaks", 0, ST_OPTION_NUMBER, "K", "list the K strongest frequencies, strongest first", &want.peaks, 1, INT32_MAX, NULL,
          &want.has_peaks},
         {"window", 0, ST_OPTION_WORD, "hann|none",
-         "how peaks are found: hann (default) fits them between frequency\nbins; none reads them from the unwindowed transform",
-         &want.is_plain, 0, 0, windows, &want.has_window},
+         "how peaks are found. Default: a least-squares search and fit, in\nwhich all samples count alike; hann searches with a Hann "
+         "window,\n"
+         "which discounts both ends; none reads the plain transform's bins",
+         &want.window, 0, 0, windows, &want.has_window},
         {"time", 0, ST_OPTION_TEXT, "NAME|N|none",
          "text: the time column, which sets the unit of frequency (Hz for\n"
-         "dates; a terminal shows slow cycles per day or year); DATE,TIME\n"
+         "dates; terminals and plots show slow cycles per day or year); DATE,TIME\n"
          "joins two. Default: the first column, used only to detect lost rows",
          &want.time, 0, 0, NULL, NULL},
         {"time-as", 0, ST_OPTION_WORD, "number|hh:mm|mm:ss|utc",
@@ -328,8 +363,10 @@ int st_cli_fft(int argc, char **argv) {
         {"picture", 0, ST_OPTION_TEXT, "FILE", "plot the spectrum or the density in decibels, as PNG", &want.picture, 0, 0, NULL, NULL},
         {"spectrogram", 0, ST_OPTION_TEXT, "FILE", "plot the spectrogram, as PNG", &want.spectrogram, 0, 0, NULL, NULL},
         {"range", 0, ST_OPTION_TEXT, "LOW:HIGH|all",
-         "the frequencies that plots show, such as 50:2000 or :2000;\ndefault: from 0 to the highest that stands out", &want.range.text, 0,
-         0, NULL, NULL},
+         "the frequencies that plots show, such as 50:2000 or :2000;\ndefault: from 0 to the highest that stands out. On an axis per day "
+         "or\n"
+         "year, numbers too large for Hz are in that unit",
+         &want.range.text, 0, 0, NULL, NULL},
         {"log-frequency", 0, ST_OPTION_FLAG, NULL, "give plots a logarithmic frequency axis", &want.range.is_log, 0, 0, NULL, NULL},
         {"order", 0, ST_OPTION_TEXT, "A", "fractional Fourier transform of order A, between time (0) and\nfrequency (1); -A inverts A",
          &want.order_text, 0, 0, NULL, NULL},
@@ -359,7 +396,8 @@ int st_cli_fft(int argc, char **argv) {
                  "  .npy    a real or complex array; float32 and complex64 are transformed in single precision\n"
                  "  .wav    one signal per channel, with the file's sample rate\n\n"
                  "Peaks are fitted together with the mean and a linear trend. A table with a time column may have lost\n"
-                 "rows. n samples resolve frequencies that differ by at least rate / n.\n",
+                 "rows, and its times may rise or fall. n samples resolve frequencies that differ by at least rate / n.\n"
+                 "The amplitude of a tone that decays or stops is its mean over the record.\n",
         .examples = "  spiraltorch fft --column temperature --rate 24 --peaks 3 log.csv   # hourly: cycles per day\n"
                     "  spiraltorch fft --column x,y,z --time t --peaks 3 --picture spectrum.png vibration.csv\n"
                     "  spiraltorch fft --picture spectrum.png --range 20:5000 sound.wav\n"

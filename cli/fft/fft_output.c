@@ -8,14 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "fft/calendar_unit.h"
 #include "fft/print_columns.h"
 #include "io/sink_forms.h"
 #include "support/options.h"
-
-typedef struct calendar_unit {
-    double seconds;
-    const char *frequency, *period;
-} calendar_unit;
 
 /* The data to print: either a transformed signal, or the peaks of a signal's spectrum. */
 typedef struct results {
@@ -24,18 +20,11 @@ typedef struct results {
     int32_t is_numbered; /* 1 if each output line begins with the row index */
     int64_t rows;
     const st_peaks *found;
-    int64_t *printed;              /* for each output line, the index of its peak in found->peaks */
-    const calendar_unit *calendar; /* replaces seconds; may be NULL */
+    int64_t *printed;                 /* for each output line, the index of its peak in found->peaks */
+    const st_calendar_unit *calendar; /* replaces seconds; may be NULL */
 } results;
 
 /* ---- numbers as text ------------------------------------------------------------------------------------------------------- */
-
-/* Picks days or years for a terminal's table of dates, from the shortest and the longest period in it, in seconds. NULL keeps seconds. */
-static const calendar_unit *calendar_unit_for(const st_signal *signal, double min_period, double max_period) {
-    static const calendar_unit day = {86400, "1/day", "days"}, year = {365.25 * 86400, "1/year", "years"};
-    if (!signal->time.is_dates || !isatty(STDOUT_FILENO) || max_period < day.seconds / 4) return NULL;
-    return min_period >= 56 * day.seconds && max_period >= 300 * day.seconds ? &year : &day;
-}
 
 /* The printed unit of time, in the signal's unit. */
 static double time_scale(const results *all) { return all->calendar != NULL ? all->calendar->seconds : 1; }
@@ -195,8 +184,8 @@ int st_results_put_signal(const st_results *how, const st_signal *signal) {
     results all = {.how = how, .signal = signal, .is_numbered = is_numbered(signal), .rows = signal->outer * signal->inner};
     if (how->output) return write_file(how, signal);
     if (how->json) return print_json(&all);
-    const double step = 1 / st_signal_rate(signal), span = step * (double)(how->segment > 0 ? how->segment : signal->cols);
-    if (how->has_frequencies) all.calendar = calendar_unit_for(signal, 2 * step, span);
+    if (how->has_frequencies && isatty(STDOUT_FILENO))
+        all.calendar = st_calendar_unit_of_transform(signal, how->segment > 0 ? how->segment : signal->cols);
     const char *const names[] = {"row", how->has_frequencies ? "frequency" : "position",
                                  signal->is_complex ? "real"
                                  : how->segment > 0 ? "density"
@@ -213,17 +202,6 @@ int st_results_put_signal(const st_results *how, const st_signal *signal) {
 
 /* ---- peaks ----------------------------------------------------------------------------------------------------------------- */
 
-static const calendar_unit *calendar_unit_of_peaks(const results *all) {
-    double min_period = HUGE_VAL, max_period = 0;
-    for (int64_t row = 0; row < all->rows; row++)
-        for (int64_t i = 0; i < all->found->counts[row]; i++) {
-            const double period = 1 / frequency_of(all, &all->found->peaks[row * all->found->k + i]);
-            min_period = fmin(min_period, period);
-            max_period = fmax(max_period, period);
-        }
-    return calendar_unit_for(all->signal, min_period, max_period);
-}
-
 int st_results_put_peaks(const st_results *how, const st_signal *signal, const st_peaks *peaks) {
     static const char *const names[] = {"row", "frequency", "period", "amplitude"};
     results all = {.how = how, .signal = signal, .is_numbered = is_numbered(signal), .rows = st_signal_rows(signal), .found = peaks};
@@ -231,8 +209,8 @@ int st_results_put_peaks(const st_results *how, const st_signal *signal, const s
     st_columns columns = {.count = 3 + all.is_numbered, .write = write_peak, .of = &all};
     memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
     char unit[ST_HEADING_BYTES];
-    all.calendar = calendar_unit_of_peaks(&all);
-    const char *const period = all.calendar != NULL ? all.calendar->period : signal->is_in_seconds ? "s" : signal->time.unit;
+    if (isatty(STDOUT_FILENO)) all.calendar = st_calendar_unit_of_peaks(signal, peaks);
+    const char *const period = all.calendar != NULL ? all.calendar->plural : signal->is_in_seconds ? "s" : signal->time.unit;
     const char *const units[] = {frequency_unit(&all, unit), period, shared_unit(signal)};
     use_names(&all, &columns);
     memcpy(columns.units + all.is_numbered, units, sizeof units);

@@ -20,6 +20,9 @@ enum { MOST_CURVES = 8, MOST_SPECTROGRAMS = 4, MOST_NAMED = 12, MIN_BINS = 32, T
 /* Decibels from the top of a chart to its bottom, at most. */
 static const double curves_range = 140, spectrogram_range = 90;
 
+/* A window hides a peak if it takes this many decibels. A steady tone between two bins loses 1.4. */
+static const double hidden_loss = 6;
+
 int st_signal_picture_check(const char *command, const char *path) { return st_cli_check_writable(command, path); }
 
 /* What time is counted in. */
@@ -29,6 +32,40 @@ static void name_unit(const st_signal *signal, char unit[TEXT]) {
         snprintf(unit, TEXT, "%s", signal->rate == 0 ? "sample" : signal->time.unit);
     else
         snprintf(unit, TEXT, "unit of %s", is_the_columns ? signal->time.name : "time");
+}
+
+/* A plot whose signal and range count time in the unit that is shown. It points into itself, so it must not be copied. */
+typedef struct converted_plot {
+    st_signal_plot plot;
+    st_signal signal;
+    st_plot_range range;
+} converted_plot;
+
+/* --range is in Hz, as printed frequencies are in a pipe. A range that makes no sense in Hz was read from the axis. */
+static void convert_range(const st_signal *signal, const st_calendar_unit *unit, st_plot_range *range) {
+    const double highest = isfinite(range->high) ? range->high : range->low;
+    if (highest == 0) return;
+    const double nyquist = signal->rate / 2, bin = signal->rate * unit->seconds / st_sample_times_of(signal).span;
+    const int fits_the_axis = range->high - range->low >= 2 * bin;
+    if (highest > 2 * nyquist && fits_the_axis) return;
+
+    range->low *= unit->seconds;
+    range->high *= unit->seconds;
+    st_signal_note(signal, "--range %s was read in Hz; the plot shows cycles per %s", range->text, unit->name);
+}
+
+static const st_signal_plot *convert(const st_signal_plot *plot, converted_plot *to) {
+    const st_calendar_unit *unit = plot->calendar;
+    if (unit == NULL) return plot;
+    *to = (converted_plot){.plot = *plot, .signal = *plot->signal, .range = *plot->range};
+    to->plot.signal = &to->signal;
+    to->plot.range = &to->range;
+
+    convert_range(plot->signal, unit, &to->range);
+    to->signal.rate *= unit->seconds;
+    to->signal.is_in_seconds = 0;
+    snprintf(to->signal.time.unit, sizeof to->signal.time.unit, "%s", unit->name);
+    return &to->plot;
 }
 
 static void name_frequencies(const st_signal *signal, char title[2 * TEXT]) {
@@ -103,6 +140,7 @@ typedef struct curves {
     int64_t rows, count;
     double step;
     int is_density;
+    st_window window;
     chart_axis levels; /* the range of the values */
 } curves;
 
@@ -114,16 +152,45 @@ typedef struct marker {
 
 static int64_t bin_of(const curves *all, double frequency) { return (int64_t)fmin(round(frequency / all->step), (double)all->count - 1); }
 
+/* The level of a curve, on the straight line between two bins. */
+static double level_at(const curves *all, int64_t row, double frequency) {
+    const double *values = all->values + row * all->count, place = frequency / all->step;
+    const int64_t below = (int64_t)place;
+    if (below + 1 >= all->count) return values[all->count - 1];
+    return values[below] + (place - (double)below) * (values[below + 1] - values[below]);
+}
+
+static double frequency_of(const st_signal *signal, const st_peaks *peaks, const st_peak *peak) {
+    return peak->cycles / peaks->span * st_signal_rate(signal);
+}
+
+static int stands_out(const curves *spectrum, int64_t row, double frequency, const st_peak *peak) {
+    const double level = 20 * log10(peak->amplitude);
+    return st_is_above_noise(spectrum->values + row * spectrum->count, spectrum->count, bin_of(spectrum, frequency), level);
+}
+
+/* Whether the Hann window has taken much of a peak, as it does near both ends of a row. Hiding drift is no loss. */
+static int hides_a_peak(const st_signal *signal, const st_peaks *peaks, const curves *hann) {
+    for (int64_t row = 0; row < hann->rows; row++)
+        for (int64_t i = 0; i < peaks->counts[row] && i < MOST_NAMED; i++) {
+            const st_peak *peak = &peaks->peaks[row * peaks->k + i];
+            const double frequency = frequency_of(signal, peaks, peak);
+            const double loss = 20 * log10(peak->amplitude) - level_at(hann, row, frequency);
+            const int is_major = peak->amplitude > peaks->peaks[row * peaks->k].amplitude / 10;
+            if (loss > hidden_loss && is_major && !st_peak_is_slow(peak) && stands_out(hann, row, frequency, peak)) return 1;
+        }
+    return 0;
+}
+
 /* Keeps the peaks that stand out of the spectrum, at their level in the curves that are shown. Returns their number. */
 static int choose_markers(const st_signal *signal, const st_peaks *peaks, const curves *spectrum, const curves *shown, marker *markers) {
     int count = 0;
     for (int64_t row = 0; row < shown->rows; row++)
         for (int64_t i = 0; i < peaks->counts[row] && i < MOST_NAMED; i++) {
             const st_peak *peak = &peaks->peaks[row * peaks->k + i];
-            const double frequency = peak->cycles / peaks->span * st_signal_rate(signal), level = 20 * log10(peak->amplitude);
-            if (!st_is_above_noise(spectrum->values + row * spectrum->count, spectrum->count, bin_of(spectrum, frequency), level)) continue;
-            markers[count++] =
-                (marker){frequency, shown->is_density ? shown->values[row * shown->count + bin_of(shown, frequency)] : level, row};
+            const double frequency = frequency_of(signal, peaks, peak);
+            if (!stands_out(spectrum, row, frequency, peak)) continue;
+            markers[count++] = (marker){frequency, level_at(shown, row, frequency), row};
         }
     return count;
 }
@@ -133,7 +200,10 @@ static void draw_markers(chart *on, const st_signal *signal, const marker *marke
         for (const marker *at = markers; at < markers + count; at++) {
             char text[TEXT];
             if (at->frequency < on->x.low || at->frequency > on->x.high || at->level < on->y.low) continue;
-            snprintf(text, sizeof text, "%.5g%s", at->frequency, signal->is_in_seconds ? " Hz" : "");
+            if (signal->time.is_dates && !signal->is_in_seconds)
+                snprintf(text, sizeof text, "%.5g/%s", at->frequency, signal->time.unit);
+            else
+                snprintf(text, sizeof text, "%.5g%s", at->frequency, signal->is_in_seconds ? " Hz" : "");
             if (has_dots)
                 chart_label(on, at->frequency, at->level, text, at->row);
             else
@@ -154,7 +224,8 @@ static int draw_curves(const st_signal_plot *plot, const st_peaks *peaks, const 
     for (int i = 0; i < count; i++) highest = markers[i].level >= y.low ? fmax(highest, markers[i].frequency) : highest;
     const int status = choose_frequencies(plot, shown->step, highest, title, &x);
     if (status != ST_CLI_OK) return status;
-    y.title = shown->is_density ? name_densities(signal) : "amplitude (dB re 1)";
+    y.title = shown->window == ST_WINDOW_NONE ? "amplitude without a window (dB re 1)" : "amplitude (dB re 1)";
+    if (shown->is_density) y.title = name_densities(signal);
     y.high += (y.high - y.low) / 8; /* room for names */
     if (!chart_open(&on, 1, CURVES_HIGH)) return st_signal_no_memory(signal);
     chart_begin(&on, 0, x, y, 1);
@@ -173,36 +244,51 @@ static int fill_amplitudes(const st_signal *signal, const st_windowed *windowed,
         const st_status done = st_windowed_run(windowed, line);
         if (done != ST_OK) return st_input_fail(signal->command, done);
         memcpy(all->values + row * all->count, windowed->amplitudes, (size_t)all->count * sizeof(double));
-        if (2 * (double)windowed->last == windowed->span) all->values[row * all->count + windowed->last] /= 2;
+        if (2 * (double)windowed->sums.last == windowed->sums.period) all->values[row * all->count + windowed->sums.last] /= 2;
         if (all->count > 1) all->values[row * all->count] = all->values[row * all->count + 1]; /* the mean was taken away */
     }
     return ST_CLI_OK;
 }
 
 static int draw_density(const st_signal_plot *plot, const st_peaks *peaks, const curves *spectrum, const st_signal *density) {
-    curves all = {.rows = spectrum->rows, .count = density->cols, .step = st_signal_rate(density) / (double)plot->segment, .is_density = 1};
+    const double rate = st_signal_rate(plot->signal), scale = st_signal_rate(density) / rate; /* a density is per unit of frequency */
+    curves all = {.rows = spectrum->rows, .count = density->cols, .step = rate / (double)plot->segment, .is_density = 1};
     all.values = malloc((size_t)(all.rows * all.count + 1) * sizeof(double));
     if (all.values == NULL) return st_signal_no_memory(density);
     int status = ST_CLI_OK;
     for (int64_t row = 0; row < all.rows && status == ST_CLI_OK; row++) status = st_signal_line(density, row, all.values + row * all.count);
+    for (int64_t i = 0; i < all.rows * all.count && status == ST_CLI_OK; i++) all.values[i] *= scale;
     if (status == ST_CLI_OK) make_decibels(all.values, all.rows * all.count, 10, curves_range, &all.levels);
     if (status == ST_CLI_OK) status = draw_curves(plot, peaks, spectrum, &all);
     free(all.values);
     return status;
 }
 
-int st_signal_draw_spectrum(const st_signal_plot *plot, const st_peaks *peaks, const st_signal *density) {
+/* Replaces the values of all->rows curves by amplitude spectra. The caller frees all->values, even on failure. */
+static int make_spectra(const st_signal_plot *plot, st_window window, curves *all) {
     const st_signal *signal = plot->signal;
     st_windowed windowed;
-    int status = st_windowed_open(&windowed, signal, plot->context);
-    curves all = {
-        .rows = rows_drawn(signal, plot->path, MOST_CURVES), .count = windowed.last + 1, .step = st_signal_rate(signal) / windowed.span};
-    all.values = malloc((size_t)(all.rows * all.count + signal->cols) * sizeof(double));
+    int status = st_windowed_open(&windowed, signal, plot->context, window);
+    all->window = window;
+    all->count = windowed.sums.last + 1;
+    all->step = st_signal_rate(signal) / windowed.sums.period;
+    const int64_t total = all->rows * all->count;
+    if (all->values == NULL) all->values = malloc((size_t)(total + signal->cols) * sizeof(double));
     if (status == ST_CLI_OK)
-        status =
-            all.values != NULL ? fill_amplitudes(signal, &windowed, all.values + all.rows * all.count, &all) : st_signal_no_memory(signal);
+        status = all->values != NULL ? fill_amplitudes(signal, &windowed, all->values + total, all) : st_signal_no_memory(signal);
     st_windowed_close(&windowed);
-    if (status == ST_CLI_OK) make_decibels(all.values, all.rows * all.count, 20, curves_range, &all.levels);
+    if (status == ST_CLI_OK) make_decibels(all->values, total, 20, curves_range, &all->levels);
+    return status;
+}
+
+int st_signal_draw_spectrum(const st_signal_plot *plot, const st_peaks *peaks, const st_signal *density) {
+    converted_plot converted;
+    plot = convert(plot, &converted);
+    curves all = {.rows = rows_drawn(plot->signal, plot->path, MOST_CURVES)};
+    int status = make_spectra(plot, plot->window == ST_WINDOW_NONE ? ST_WINDOW_NONE : ST_WINDOW_HANN, &all);
+    if (status == ST_CLI_OK && plot->window == ST_WINDOW_DEFAULT && hides_a_peak(plot->signal, peaks, &all))
+        status = make_spectra(plot, ST_WINDOW_NONE, &all);
+
     if (status == ST_CLI_OK) status = density != NULL ? draw_density(plot, peaks, &all, density) : draw_curves(plot, peaks, &all, &all);
     free(all.values);
     return status;
@@ -296,6 +382,7 @@ static int draw_spectrograms(const st_signal_plot *plot, int64_t rows, double hi
     int status = choose_frequencies(plot, made->field.step, highest, frequencies, &y);
     if (status != ST_CLI_OK) return status;
     name_unit(signal, unit);
+    if (plot->calendar != NULL) snprintf(unit, sizeof unit, "%s", plot->calendar->plural);
     if (!chart_open(&on, rows > 0 ? rows : 1, SPECTROGRAM_HIGH)) return st_signal_no_memory(signal);
     for (int64_t row = 0; row < rows && status == ST_CLI_OK; row++) {
         status = fill_spectrogram(signal, row, made);
@@ -311,6 +398,8 @@ static int draw_spectrograms(const st_signal_plot *plot, int64_t rows, double hi
 }
 
 int st_signal_draw_spectrogram(const st_signal_plot *plot) {
+    converted_plot converted;
+    plot = convert(plot, &converted);
     const st_plot_range *range = plot->range;
     const int64_t rows = rows_drawn(plot->signal, plot->path, MOST_SPECTROGRAMS);
     const double nyquist = st_signal_rate(plot->signal) / 2;

@@ -3,7 +3,7 @@
 #ifndef ST_CLI_FFT_SIGNAL_PLOTS_H
 #define ST_CLI_FFT_SIGNAL_PLOTS_H
 
-#include "fft/peaks.h"
+#include "fft/calendar_unit.h"
 #include "fft/plot_range.h"
 
 typedef struct st_signal_plot {
@@ -11,7 +11,9 @@ typedef struct st_signal_plot {
     const st_signal *signal;
     st_context *context;
     const st_plot_range *range;
-    int64_t segment; /* of the density or the spectrogram; for the latter, 0 derives it from the signal's length */
+    int64_t segment;                  /* of the density or the spectrogram; for the latter, 0 derives it from the signal's length */
+    const st_calendar_unit *calendar; /* replaces seconds; may be NULL */
+    st_window window;                 /* of the amplitudes; the default is Hann's, unless that hides a peak */
 } st_signal_plot;
 
 /* Checks that plots are supported and path is writable. */

@@ -28,11 +28,32 @@ typedef struct wave {
     double cosines[BLOCK], sines[BLOCK];
 } wave;
 
+/*
+ * Uneven times need a cosine and a sine for each sample, and the C library's cannot be vectorized. So their Taylor series are summed for
+ * half the angle, which is at most pi / 2. The first term that is left out is below 2e-17.
+ */
 static void fill_wave(const double *u, double cycles, wave *to) {
+    enum { TERMS = 10 };
+    double halves[BLOCK];
     for (int32_t i = 0; i < BLOCK; i++) {
-        const double phase = cycles * u[i], angle = turn * (phase - rint(phase));
-        to->cosines[i] = cos(angle);
-        to->sines[i] = sin(angle);
+        const double phase = cycles * u[i];
+        halves[i] = turn / 2 * (phase - rint(phase));
+        to->cosines[i] = to->sines[i] = 1;
+    }
+
+    for (int32_t term = TERMS; term > 0; term--) {
+        const double even = 1.0 / ((2 * term - 1) * 2 * term), odd = 1.0 / (2 * term * (2 * term + 1));
+        for (int32_t i = 0; i < BLOCK; i++) {
+            const double square = halves[i] * halves[i];
+            to->cosines[i] = 1 - square * even * to->cosines[i];
+            to->sines[i] = 1 - square * odd * to->sines[i];
+        }
+    }
+
+    for (int32_t i = 0; i < BLOCK; i++) {
+        const double cosine = to->cosines[i], sine = halves[i] * to->sines[i];
+        to->cosines[i] = cosine * cosine - sine * sine;
+        to->sines[i] = 2 * sine * cosine;
     }
 }
 
@@ -45,11 +66,30 @@ static void turn_wave(const wave *from, double phase, wave *to) {
     }
 }
 
-static double product_of(const double *a, const double *b) {
-    double sums[8] = {0};
-    for (int32_t i = 0; i < BLOCK; i += 8)
-        for (int32_t j = 0; j < 8; j++) sums[j] += a[i + j] * b[i + j];
-    return (sums[0] + sums[1]) + (sums[2] + sums[3]) + (sums[4] + sums[5]) + (sums[6] + sums[7]);
+/* Two doubles, which fill a vector register of every supported CPU. */
+typedef double pair __attribute__((vector_size(2 * sizeof(double))));
+
+static pair pair_at(const double *numbers) {
+    pair loaded;
+    memcpy(&loaded, numbers, sizeof loaded);
+    return loaded;
+}
+
+/* Adds the products of three columns from `a` on with three from `b` on. Nine products share six loads. */
+static void add_products(double (*columns)[BLOCK], int32_t a, int32_t b, equations *normal) {
+    pair sums[3][3] = {{{0}}};
+    for (int32_t i = 0; i < BLOCK; i += 2) {
+        const pair b0 = pair_at(columns[b] + i), b1 = pair_at(columns[b + 1] + i), b2 = pair_at(columns[b + 2] + i);
+#pragma GCC unroll 3
+        for (int32_t j = 0; j < 3; j++) {
+            const pair own = pair_at(columns[a + j] + i);
+            sums[j][0] += own * b0;
+            sums[j][1] += own * b1;
+            sums[j][2] += own * b2;
+        }
+    }
+    for (int32_t j = 0; j < 3; j++)
+        for (int32_t k = 0; k < 3; k++) normal->sums[a + j][b + k] += sums[j][k][0] + sums[j][k][1];
 }
 
 /* A tone's three columns, and what it takes from the rest. */
@@ -63,7 +103,7 @@ static void add_tone(const st_tone *tone, const wave *own, const double *u, doub
     }
 }
 
-static void add_up(const st_tone_fit *fit, const st_windowed *line, const double *numbers, double *rest, equations *normal) {
+static void add_up(const st_tone_fit *fit, const st_sample_times *line, const double *numbers, double *rest, equations *normal) {
     const int32_t size = 2 + 3 * fit->count;
     double columns[MOST + 1][BLOCK], *const u = columns[1], *const left = columns[size];
     wave from_0[ST_TONES_TOGETHER], own;
@@ -75,7 +115,7 @@ static void add_up(const st_tone_fit *fit, const st_windowed *line, const double
         for (int32_t i = 0; i < BLOCK; i++) {
             const int64_t at = first + (i < here ? i : 0);
             columns[0][i] = 1;
-            u[i] = st_windowed_place(line, at) / line->span - 0.5;
+            u[i] = st_sample_times_place(line, at) / line->span - 0.5;
             left[i] = numbers[at] - fit->offset - fit->slope * u[i];
         }
         for (int32_t t = 0; t < fit->count; t++) {
@@ -86,10 +126,9 @@ static void add_up(const st_tone_fit *fit, const st_windowed *line, const double
             add_tone(&fit->tones[t], &own, u, columns + 2 + 3 * t, left);
         }
         memcpy(rest + first, left, (size_t)here * sizeof *rest);
-        for (int32_t a = 0; a <= size; a++) {
-            memset(columns[a] + here, 0, (size_t)(BLOCK - here) * sizeof(double));
-            for (int32_t b = 0; b <= a; b++) normal->sums[a][b] += product_of(columns[a], columns[b]);
-        }
+        for (int32_t a = 0; a <= size && here < BLOCK; a++) memset(columns[a] + here, 0, (size_t)(BLOCK - here) * sizeof(double));
+        for (int32_t a = 0; a <= size; a += 3) /* the trend and the residual are three columns, and so is each tone */
+            for (int32_t b = 0; b <= a; b += 3) add_products(columns, a, b, normal);
     }
 }
 
@@ -132,24 +171,40 @@ static uint32_t strays(const st_tone_fit *fit, double span) {
     uint32_t found = 0;
     for (int32_t t = 0; t < fit->count; t++) {
         const double cycles = fit->tones[t].cycles;
-        int is_astray = cycles < 0.5 || cycles > span / 2 - 0.25;
+        int is_astray = cycles < fit->slowest || cycles > span / 2 - 0.25;
         for (int32_t other = 0; other < fit->count; other++) is_astray |= other != t && fabs(cycles - fit->tones[other].cycles) < 0.5;
         found |= (uint32_t)is_astray << (4 + 3 * t);
     }
     return found;
 }
 
-static double find_step(const st_tone_fit *fit, const equations *normal, double span, double *changes) {
+static double find_step(st_tone_fit *fit, const equations *normal, double span, double *changes) {
+    fit->is_held_slow = 0;
     for (uint32_t held = 0;;) {
         const double gain = solve(*normal, held, changes);
         const st_tone_fit next = moved(*fit, changes, 1);
         const uint32_t more = held | strays(&next, span);
+        for (int32_t t = 0; t < next.count; t++) fit->tones[t].is_held = (int)(more >> (4 + 3 * t) & 1);
         if (more == held) return gain;
+        for (int32_t t = 0; t < next.count; t++) fit->is_held_slow |= next.tones[t].cycles < fit->slowest;
         held = more;
     }
 }
 
-void st_tone_fit_improve(st_tone_fit *fit, const st_windowed *line, const double *numbers, double rounding, double *rest) {
+static void measure_overlaps(st_tone_fit *fit, const equations *normal) {
+    for (int32_t t = 0; t < fit->count; t++)
+        for (int32_t other = 0; other < t; other++) {
+            const double *cosine = normal->sums[2 + 3 * t] + 2 + 3 * (size_t)other, *sine = normal->sums[3 + 3 * t] + 2 + 3 * (size_t)other;
+            const double squares = cosine[0] * cosine[0] + cosine[1] * cosine[1] + sine[0] * sine[0] + sine[1] * sine[1];
+            fit->overlaps[t][other] = fit->overlaps[other][t] = sqrt(2 * squares) / normal->sums[0][0];
+        }
+}
+
+void st_tone_fit_add(st_tone_fit *fit, const st_sample_times *line, double cycles) {
+    fit->tones[fit->count++] = (st_tone){.cycles = cycles, .is_fixed = cycles == line->span / 2};
+}
+
+void st_tone_fit_improve(st_tone_fit *fit, const st_sample_times *line, const double *numbers, double rounding, double *rest) {
     double changes[MOST] = {0}, share = 1;
     equations normal;
     add_up(fit, line, numbers, rest, &normal);
@@ -169,4 +224,6 @@ void st_tone_fit_improve(st_tone_fit *fit, const st_windowed *line, const double
         }
     }
     if (share < 1) add_up(fit, line, numbers, rest, &normal);
+    fit->squares = squares;
+    measure_overlaps(fit, &normal);
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * tones.c - finds tones one at a time: fit the strongest frequency of the windowed FFT, subtract it, and repeat.
+ * tones.c - finds tones one at a time: fit the strongest frequency of the residual, subtract it, and repeat.
  *
- * With a Hann window, a tone d bins from the strongest bin gives the nearer neighbor a fraction a = (1 + d) / (2 - d) of that bin's
- * magnitude, so d = (2a - 1) / (a + 1) (Grandke, IEEE Transactions on Instrumentation and Measurement 32 (1983) 350). The fit starts there.
- * Unfitted tones bias the fitted ones, so up to eight tones above the noise are fitted even if fewer are requested.
+ * The search and the fit minimize the same sum of squares, in which all samples count alike. So a tone at either end of the row is found
+ * as well as one in the middle. Unfitted tones bias the fitted ones, so up to eight tones above the noise are fitted even if fewer are
+ * requested.
  */
 #include "fft/tones.h"
 
@@ -12,123 +12,152 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fft/tone_clusters.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 
-/* Each fit takes a transform. Tones beyond these are read from the last one. */
-enum { MOST_FITS = 64 };
-
-static const double pi = 3.14159265358979323846;
+/* A tone this close to another is not listed, but it would bias that one if it were left out of the joint fit. In cycles. */
+static const double unresolved_distance = 0.6;
 
 typedef struct findings {
     const st_tone_search *search;
-    double least; /* amplitude */
-    int64_t count;
+    double *numbers; /* the row, without the tones that are no longer in `fit` */
     st_tone_fit fit;
-    st_peak seen[MOST_FITS]; /* each as the windowed transform had it */
+    int is_one_by_one; /* the joint fit is complete */
+    st_known_tones known;
+    st_peak first_fits[ST_MOST_FITS]; /* each tone before later ones were fitted with it */
 } findings;
 
-int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_context *context) {
-    *search = (st_tone_search){.rest = NULL};
-    const int status = st_windowed_open(&search->line, signal, context);
-    if (status != ST_CLI_OK) return status;
+/* A tone has three unknowns. */
+static int64_t most_fits(const st_sample_times *sampling) {
+    return sampling->count / 6 < ST_MOST_FITS ? sampling->count / 6 : ST_MOST_FITS;
+}
+
+int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_context *context, int64_t k, int uses_hann) {
+    *search = (st_tone_search){.sampling = st_sample_times_of(signal), .k = k, .uses_hann = uses_hann};
     search->rest = malloc((size_t)signal->cols * sizeof *search->rest);
-    search->is_taken = malloc((size_t)search->line.last + 1);
-    search->found = malloc((size_t)(MOST_FITS + search->line.last / 2 + 1) * sizeof *search->found);
-    return search->rest && search->is_taken && search->found ? ST_CLI_OK : st_signal_no_memory(signal);
+    search->scratch = malloc((size_t)signal->cols * sizeof *search->scratch);
+    search->found = malloc((size_t)(ST_MOST_FITS + search->sampling.span / 4 + 2) * sizeof *search->found);
+    if (search->rest == NULL || search->scratch == NULL || search->found == NULL) return st_signal_no_memory(signal);
+
+    /* Fitted tones that meet are listed as one. That can hide most of the joint fit, and half of the others. */
+    const int may_read_more = 2 * k + ST_TONES_TOGETHER > most_fits(&search->sampling);
+    const int status = uses_hann ? ST_CLI_OK : st_periodogram_open(&search->periodogram, signal, context, search->scratch);
+    if (status != ST_CLI_OK || !(uses_hann || may_read_more)) return status;
+    return st_windowed_open(&search->windowed, signal, context, ST_WINDOW_HANN);
 }
 
 void st_tone_search_close(st_tone_search *search) {
-    st_windowed_close(&search->line);
+    st_periodogram_close(&search->periodogram);
+    st_windowed_close(&search->windowed);
     free(search->rest);
-    free(search->is_taken);
+    free(search->scratch);
     free(search->found);
 }
 
-static int is_half_the_rate(const st_windowed *line, int64_t k) { return fabs(2 * (double)k - line->span) < 1e-3; }
-
-static int is_peak(const findings *all, int64_t k) {
-    const st_windowed *line = &all->search->line;
-    const double *sizes = line->amplitudes;
-    return sizes[k] > all->least && !all->search->is_taken[k] && (k == 1 || sizes[k] > sizes[k - 1]) &&
-           (k == line->last || sizes[k] >= sizes[k + 1]);
+static st_status find_next(const findings *all, st_next_tone *next) {
+    const st_tone_search *search = all->search;
+    const st_status status =
+        search->uses_hann ? st_windowed_run(&search->windowed, search->rest) : st_periodogram_run(&search->periodogram, search->rest);
+    if (status != ST_OK) return status;
+    *next = search->uses_hann ? st_next_tone_of_hann(&search->windowed, &all->known)
+                              : st_next_tone_of_periodogram(&search->periodogram, &all->known, search->rest, search->scratch);
+    return ST_OK;
 }
 
-/* The tone that a peak stands for. The transform's end has one neighbour, and beyond it its mirror image. */
-static st_peak tone_at(const st_windowed *line, int64_t k) {
-    const double *sizes = line->amplitudes;
-    if (is_half_the_rate(line, k)) return (st_peak){line->span / 2, sizes[k] / 2};
-    const int64_t side = k < line->last && (k == 1 || sizes[k + 1] > sizes[k - 1]) ? 1 : -1;
-    const double share = sizes[k + side] / sizes[k], away = fmax(0, (2 * share - 1) / (share + 1));
-    const double loss = away == 0 ? 1 : sin(pi * away) / (pi * away) / (1 - away * away);
-    return (st_peak){fmin((double)k + (double)side * away, line->span / 2 - 0.3), sizes[k] / loss};
-}
-
-/* Whether one of the first `count` tones is within a step. */
-static int is_known(const findings *all, int64_t count, double cycles) {
-    for (int64_t i = 0; i < count; i++)
-        if (fabs(all->search->found[i].cycles - cycles) < 1) return 1;
-    return 0;
+static void improve(const findings *all, st_tone_fit *fit, double *rest) {
+    st_tone_fit_improve(fit, &all->search->sampling, all->numbers, all->known.least / ST_ROUNDING_MARGIN, rest);
 }
 
 /*
- * Long pauses split a peak into fringes, which that rule does not know. The strongest is looked for in eighths of a step, as far as a
- * peak of the rows alone would reach.
+ * A tone that was held at its lower limit leaves slow tones in the residual. Tries whether `before`, the fit without the newest tone,
+ * explains them with a lower limit. It is preferred unless the newest tone gains more than noise would. Returns whether it was.
  */
-static double find_fringe(const findings *all, int64_t k) {
-    const st_windowed *line = &all->search->line;
-    const int64_t reach = (int64_t)(8 * line->span / (double)line->count);
-    double best = tone_at(line, k).cycles, most = 0;
-    for (int64_t eighth = -reach; eighth <= reach && !st_cli_interrupted(); eighth++) {
-        const double cycles = (double)k + (double)eighth / 8;
-        double re = 0, im = 0;
-        if (cycles < 1 || cycles > line->span / 2 - 0.3 || is_known(all, all->count, cycles)) continue;
-        for (int64_t i = 0; i < line->count; i++) {
-            const double number = all->search->rest[i] * line->weights[i], angle = 2 * pi * cycles * line->places[i] / line->span;
-            re += number * cos(angle);
-            im += number * sin(angle);
-        }
-        if (hypot(re, im) > most) most = hypot(re, im), best = cycles;
-    }
-    return best;
-}
-
-/* The strongest peak that is new; 0: none. *stands_out: noise of the transform's mean power would hardly have made it. */
-static int64_t find_strongest(const findings *all, int *stands_out) {
-    const st_windowed *line = &all->search->line;
-    const double *sizes = line->amplitudes;
-    double power = 0;
-    int64_t best = 0;
-    for (int64_t k = 1; k <= line->last; k++) {
-        power += sizes[k] * sizes[k] / (double)line->last;
-        if (is_peak(all, k) && (best == 0 || sizes[k] > sizes[best]) && !is_known(all, all->count, tone_at(line, k).cycles)) best = k;
-    }
-    *stands_out = sizes[best] * sizes[best] > (log((double)line->last) + 3) * power;
-    return best;
-}
-
-/* Fits the tone at k together with those before, or beyond eight alone to what these have left. */
-static void fit_next(findings *all, int64_t k, double *numbers, double rounding) {
+static int lower_limit(findings *all, st_tone_fit before) {
     const st_tone_search *search = all->search;
-    const st_windowed *line = &search->line;
-    const int is_fixed = is_half_the_rate(line, k), has_pauses = line->span > 1.25 * (double)line->count;
-    if (all->count >= ST_TONES_TOGETHER) {
-        memcpy(numbers, search->rest, (size_t)line->count * sizeof *numbers);
-        all->fit = (st_tone_fit){.count = 0};
-    }
-    const double cycles = has_pauses && !is_fixed ? find_fringe(all, k) : tone_at(line, k).cycles;
-    search->is_taken[k] = 1;
-    all->seen[all->count] = tone_at(line, k);
-    all->fit.tones[all->fit.count++] = (st_tone){.cycles = cycles, .is_fixed = is_fixed};
-    st_tone_fit_improve(&all->fit, line, numbers, rounding, search->rest);
-    all->count++;
+    const double count = (double)search->sampling.count, variance = all->fit.squares / count;
+    before.slowest = ST_TONE_SLOWEST_STEADY;
+    improve(all, &before, search->scratch);
+    if (before.is_held_slow || before.squares > all->fit.squares + 2 * log(count) * variance) return 0;
+
+    all->fit = before;
+    memcpy(search->rest, search->scratch, (size_t)search->sampling.count * sizeof *search->rest);
+    return 1;
+}
+
+static void record_fit(findings *all) {
+    st_known_tones *known = &all->known;
     for (int32_t t = 0; t < all->fit.count; t++) {
         const st_tone *tone = &all->fit.tones[t];
-        const int64_t number = all->count - all->fit.count + t;
+        const int64_t number = known->count - all->fit.count + t;
         const st_peak fitted = {tone->cycles, hypot(tone->cosine, tone->sine)};
-        /* What the window hardly saw is no steady tone: the fit has taken up something at the line's ends, such as a drift that bends. */
-        search->found[number] = fitted.amplitude > 4 * all->seen[number].amplitude ? all->seen[number] : fitted;
+        /* A window is asked for to discount the ends of the row. The fit does not, so it is overruled where the window saw little. */
+        const int is_at_the_ends = all->search->uses_hann && fitted.amplitude > 4 * known->seen[number].amplitude;
+        known->fitted[number] = is_at_the_ends ? known->seen[number] : fitted;
     }
+}
+
+/* Fits a tone together with those before, or alone to what these have left. */
+static void fit_next(findings *all, const st_next_tone *next) {
+    const st_tone_search *search = all->search;
+    const st_sample_times *sampling = &search->sampling;
+    if (all->is_one_by_one) {
+        memcpy(all->numbers, search->rest, (size_t)sampling->count * sizeof *all->numbers);
+        all->fit = (st_tone_fit){.slowest = all->fit.slowest};
+    }
+
+    double cycles = next->seen.cycles;
+    if (search->uses_hann && st_sample_times_has_pauses(sampling) && cycles < sampling->span / 2)
+        cycles = st_hann_fringe(&search->windowed, &all->known, cycles);
+    const st_tone_fit before = all->fit;
+    st_tone_fit_add(&all->fit, sampling, cycles);
+    improve(all, &all->fit, search->rest);
+
+    const int may_be_slower = before.is_held_slow && before.slowest > ST_TONE_SLOWEST_STEADY && next->stands_out && cycles < 4;
+    const int is_added = !may_be_slower || !lower_limit(all, before);
+    if (is_added) all->known.seen[all->known.count++] = next->seen;
+    record_fit(all);
+    if (is_added) all->first_fits[all->known.count - 1] = all->known.fitted[all->known.count - 1];
+}
+
+static int can_fit(const findings *all, const st_next_tone *next) {
+    return next->seen.amplitude > 0 && all->known.count < most_fits(&all->search->sampling) && !st_cli_interrupted();
+}
+
+static st_status fit_and_find_next(findings *all, st_next_tone *next, st_progress *progress) {
+    fit_next(all, next);
+    st_progress_add(progress, 1);
+    return find_next(all, next);
+}
+
+/* Writes the fitted tones to search->found, except those that an earlier one stands for. Returns their number. */
+static int64_t list_fitted(const findings *all) {
+    const st_known_tones *known = &all->known;
+    int64_t count = 0;
+    for (int64_t i = 0; i < known->count; i++)
+        if (known->fitted[i].amplitude > known->least && !st_peaks_are_near(known->fitted, i, known->fitted[i].cycles))
+            all->search->found[count++] = known->fitted[i];
+    return count;
+}
+
+/* Appends the peaks of the residual to search->found. Without a window, the sidelobes of one would pass for others. */
+static st_status list_unfitted(const findings *all, int64_t *count) {
+    const st_tone_search *search = all->search;
+    const st_status status = search->uses_hann ? ST_OK : st_windowed_run(&search->windowed, search->rest);
+    for (int64_t k = 1; k <= search->windowed.sums.last && status == ST_OK; k++)
+        *count += st_hann_peak(&search->windowed, &all->known, k, &search->found[*count]);
+    return status;
+}
+
+/*
+ * Keeps the peaks from `first_late` on from displacing the strongest before them. A steady tone that is clearly stronger would have been
+ * found earlier. So the excess is a burst that the window has doubled, or that earlier subtractions have raised.
+ */
+static void limit_late_peaks(st_peak *peaks, int64_t first_late, int64_t count) {
+    double strongest = 0;
+    for (int64_t i = 0; i < first_late; i++) strongest = fmax(strongest, peaks[i].amplitude);
+    for (int64_t i = first_late; i < count && first_late > 0; i++)
+        if (peaks[i].amplitude > 1.1 * strongest) peaks[i].amplitude = nextafter(strongest, 0);
 }
 
 static int by_amplitude(const void *a, const void *b) {
@@ -137,38 +166,32 @@ static int by_amplitude(const void *a, const void *b) {
     return (first->cycles > second->cycles) - (first->cycles < second->cycles);
 }
 
-/* Moves the tones that are listed to the front, if `moves`; returns how many they are. */
-static int64_t count_listed(const findings *all, int moves) {
-    st_peak listed[MOST_FITS], *const found = all->search->found;
-    int64_t count = 0;
-    for (int64_t i = 0; i < all->count; i++)
-        if (found[i].amplitude > all->least && !is_known(all, i, found[i].cycles)) listed[count++] = found[i];
-    if (moves) memcpy(found, listed, (size_t)count * sizeof *found);
-    return count;
-}
+st_status st_tone_search_run(const st_tone_search *search, double *numbers, double least, st_progress *progress, int64_t *count) {
+    findings all = {.search = search, .numbers = numbers, .known.least = least};
+    all.fit.slowest = search->uses_hann ? ST_TONE_SLOWEST_STEADY : ST_TONE_SLOWEST;
+    all.known.distance = search->uses_hann ? 1 : unresolved_distance;
+    st_sample_times_detrend(&search->sampling, NULL, numbers);
+    memcpy(search->rest, numbers, (size_t)search->sampling.count * sizeof *numbers);
 
-st_status st_tone_search_run(const st_tone_search *search, double *numbers, double rounding, int64_t k, st_progress *progress,
-                             int64_t *count) {
-    const st_windowed *line = &search->line;
-    const int64_t most = line->count / 6 < MOST_FITS ? line->count / 6 : MOST_FITS; /* a tone has three unknowns */
-    findings all = {.search = search, .least = 64 * rounding};
-    int stands_out;
-    memset(search->is_taken, 0, (size_t)line->last + 1);
-    memcpy(search->rest, numbers, (size_t)line->count * sizeof *numbers);
-    for (;;) {
-        const st_status status = st_windowed_run(line, search->rest);
-        if (status != ST_OK) return status;
-        const int64_t next = find_strongest(&all, &stands_out);
-        if (next == 0 || all.count == most || st_cli_interrupted()) break;
-        if (count_listed(&all, 0) >= k && (all.count >= ST_TONES_TOGETHER || !stands_out)) break;
-        fit_next(&all, next, numbers, rounding);
-        st_progress_add(progress, 1);
+    /* The first tones are fitted together. If more are wanted, they are fitted one by one. */
+    st_next_tone next = {.stands_out = 0};
+    st_status status = find_next(&all, &next);
+    while (status == ST_OK && can_fit(&all, &next) && all.known.count < ST_TONES_TOGETHER) {
+        if (!next.stands_out && list_fitted(&all) >= search->k) break;
+        status = fit_and_find_next(&all, &next, progress);
     }
-    *count = all.count = count_listed(&all, 1);
-    for (int64_t place = 1; place <= line->last && all.count < k; place++)
-        if (is_peak(&all, place) && !is_known(&all, all.count, tone_at(line, place).cycles))
-            search->found[(*count)++] = tone_at(line, place);
+    if (status == ST_OK && !search->uses_hann) st_tone_clusters_settle(&all.fit, all.first_fits, &search->periodogram, &all.known);
+    const int64_t joint_count = list_fitted(&all);
+
+    all.is_one_by_one = 1;
+    all.known.distance = 1;
+    while (status == ST_OK && can_fit(&all, &next) && list_fitted(&all) < search->k) status = fit_and_find_next(&all, &next, progress);
+
+    *count = list_fitted(&all);
+    const int has_more = *count < search->k && next.seen.amplitude > 0 && search->windowed.amplitudes != NULL;
+    if (status == ST_OK && has_more) status = list_unfitted(&all, count);
+    if (!search->uses_hann) limit_late_peaks(search->found, joint_count, *count);
     qsort(search->found, (size_t)*count, sizeof *search->found, by_amplitude);
-    if (*count > k) *count = k;
-    return ST_OK;
+    if (*count > search->k) *count = search->k;
+    return status;
 }

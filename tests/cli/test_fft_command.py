@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """fft: transforms of arrays and text beside NumPy's, files there and back, the strongest frequencies, and what is refused."""
+import json
+
 import numpy as np
 import pytest
 
@@ -56,7 +58,9 @@ def test_the_strongest_frequencies(tmp_path):
     assert done.out == "1\t1\t5\n0.1428571\t7\t2\n2\t0.5\t1\n"
     assert len(answer(*arguments, 9, "-", input="day,temperature\n" + rows)["peaks"][0]) == 3  # and not what rounding leaves
     np.save(tmp_path / "x.npy", np.stack([x, 0 * x, x * np.cos(np.pi * np.arange(x.size))], 1))
-    found = answer("fft", "--axis", 0, "--peaks", 1, "--rate", 24, tmp_path / "x.npy")["peaks"]
+    columns = run("fft", "--axis", 0, "--peaks", 1, "--rate", 24, "--json", tmp_path / "x.npy", check=0)
+    found = json.loads(columns.out)["peaks"]
+    assert "no peak in row 1:" in columns.err
     assert [len(row) for row in found] == [1, 0, 1] and abs(found[0][0]["frequency"] - 1) < 1e-12
     assert run(*arguments, 3, "--window", "none", "-", input="day,temperature\n" + rows, check=0).out == done.out
     assert "--axis 0 transforms the columns" in run("fft", tmp_path / "x.npy", "-o", tmp_path / "y.npy", check=0).err

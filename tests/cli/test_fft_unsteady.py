@@ -1,0 +1,158 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""fft --peaks on signals that are not one steady tone: envelopes, aliases, close and slow tones, and large offsets."""
+import json
+
+import numpy as np
+import pytest
+from cli_program import run
+
+TURN = 2 * np.pi
+TIME = np.arange(1000) / 1000
+
+
+def peaks_of_rows(tmp_path, rows, k, *options):
+    """For each row, its peaks as (cycles in the record, amplitude); and the notes."""
+    np.save(tmp_path / "x.npy", rows)
+    done = run("fft", "--json", "--rate", np.shape(rows)[-1], "--peaks", k, *options, tmp_path / "x.npy", check=0)
+    return [np.array([(peak["frequency"], peak["amplitude"]) for peak in row]) for row in json.loads(done.out)["peaks"]], done.err
+
+
+def first_peak(t, x):
+    text = "t,x\n" + "".join(f"{a!r},{b!r}\n" for a, b in zip(t.tolist(), x.tolist(), strict=True))
+    done = run("fft", "-c", "x", "--time", "t", "--time-as", "number", "--peaks", 1, "--json", "-", input=text, check=0)
+    peak = json.loads(done.out)["peaks"][0][0]
+    return peak["frequency"], peak["amplitude"]
+
+
+def least_squares(t, x, frequencies):
+    """For each frequency: how much a sinusoid lowers the sum of squares that a line leaves, and its amplitude."""
+    line = np.linalg.qr(np.stack([np.ones(len(t)), t - t.mean()], 1))[0]
+    angles = TURN * np.outer(frequencies, t)
+    waves = np.stack([np.cos(angles), np.sin(angles)], 1)
+    waves -= waves @ line @ line.T
+    products = waves @ (x - x.mean())
+    weights = np.linalg.solve(waves @ waves.transpose(0, 2, 1), products[..., None])[..., 0]
+    return (weights * products).sum(1), np.hypot(*weights.T)
+
+
+def draw_envelope(draw, u):
+    width, center = draw.uniform(0.05, 0.5), draw.choice([0, 1, draw.random()])
+    distance = abs(u - center) / width
+    return [np.ones_like(u), np.exp(-distance), np.exp(-distance**2), distance < 1][draw.integers(4)]
+
+
+def draw_times(draw, n):
+    rows = np.arange(n)
+    lost, paused = rows[draw.random(n) > 0.2], rows[abs(rows / n - 0.5) > draw.uniform(0.05, 0.3)]
+    return [rows, lost, paused, lost + draw.uniform(-0.2, 0.2, len(lost))][draw.integers(4)].astype(float)
+
+
+def test_the_first_peak_is_that_of_a_brute_force_search():
+    draw = np.random.default_rng(11)
+    shares, sizes = [], []
+    for _ in range(150):
+        n = int(draw.integers(100, 260))
+        t = draw_times(draw, n)
+        x = 10 ** draw.uniform(0, 6) + draw.normal() * t / n + draw.normal(0, 0.01, len(t))
+        for amplitude in (1, draw.uniform(0.02, 0.5)):
+            x += amplitude * draw_envelope(draw, t / n) * np.sin(TURN * (draw.uniform(0.03, 0.45) * t + draw.random()))
+
+        order = draw.choice([1, -1])
+        frequency, amplitude = first_peak(t[::order], x[::order])
+        gains, amplitudes = least_squares(t, x, np.r_[frequency, np.arange(1, n / 2 - 1, 1 / 8) / n])
+        shares.append(gains[0] / gains.max())
+        sizes.append(abs(np.log(amplitude / amplitudes[0])))
+
+    # An envelope may pass for a few steady tones, which then lie on either side of the best single one.
+    assert min(shares) > 0.7 and np.quantile(shares, 0.1) > 0.98
+    assert max(sizes) < np.log(1.5) and np.quantile(sizes, 0.9) < np.log(1.05)
+
+
+def test_a_decaying_tone_has_its_mean_amplitude(tmp_path):
+    lifetimes = np.geomspace(0.02, 1, 20)
+    rows = np.exp(-TIME / lifetimes[:, None]) * np.sin(TURN * 140.3 * TIME)
+    for order in (1, -1):
+        found = np.array([row[0] for row in peaks_of_rows(tmp_path, rows[:, ::order], 3)[0]])
+        np.testing.assert_allclose(found[:, 0], 140.3, atol=0.3)
+        np.testing.assert_allclose(found[:, 1], lifetimes * (1 - np.exp(-1 / lifetimes)), rtol=0.05)
+
+
+def test_gliding_tones_are_no_stronger_than_their_spectrum(tmp_path):
+    glides = np.linspace(3, 12, 40)[:, None]
+    rows = np.exp(-2 * TIME) * np.sin(TURN * (200 + glides * TIME) * TIME)
+    found = np.array([row[0, 1] for row in peaks_of_rows(tmp_path, rows, 3)[0]])
+    np.testing.assert_allclose(found, abs(np.fft.rfft(rows, 16000)).max(1) / 500, rtol=0.06)
+
+
+def test_a_named_window_discounts_the_ends(tmp_path):
+    tap = np.exp(-TIME / 0.05) * np.sin(TURN * 140 * TIME) + 0.01 * np.sin(TURN * 50 * TIME)
+    for options, expected in (([], (140, 0.05)), (["--window", "none"], (140, 0.05)), (["--window", "hann"], (50, 0.01))):
+        np.testing.assert_allclose(peaks_of_rows(tmp_path, tap, 1, *options)[0][0], [expected], rtol=0.1)
+
+
+def test_later_peaks_of_a_click_do_not_outgrow_the_first(tmp_path):
+    click = np.exp(-((TIME - 0.5) / 0.0015) ** 2) * np.sin(TURN * 250 * TIME) + 0.002 * np.random.default_rng(1).normal(size=1000)
+    few, many = (peaks_of_rows(tmp_path, click, k)[0][0] for k in (3, 400))
+    assert len(many) > 100 and many[0, 1] < 1.11 * few[0, 1]
+    assert few[0, 1] == pytest.approx(abs(np.fft.rfft(click, 8000)).max() / 500, rel=0.02)
+
+
+def test_nightly_samples_do_not_give_an_alias():
+    draw = np.random.default_rng(12)
+    for _ in range(10):
+        nights = draw.choice(180, 40, replace=False)
+        t = np.sort((nights[:, None] + draw.uniform(-0.1, 0.1, (40, 1)) + 0.02 * np.arange(3)).ravel())
+        true = draw.uniform(1.2, 4)
+        assert first_peak(t, np.sin(TURN * true * t + 1) + draw.normal(0, 0.3, t.size))[0] == pytest.approx(true, abs=2e-3)
+
+
+def test_two_short_recordings_far_apart_give_the_right_fringe():
+    t = np.r_[0:100, 3000:3100].astype(float)
+    for true in np.random.default_rng(13).uniform(0.05, 0.45, 10):
+        assert first_peak(t, np.sin(TURN * true * t + 1)) == pytest.approx((true, 1), rel=1e-9)
+
+
+@pytest.mark.parametrize("distance", [0.7, 1.05, 1.3])
+@pytest.mark.parametrize("weaker", [0.4, 0.8])
+def test_close_steady_tones(tmp_path, distance, weaker):
+    draw = np.random.default_rng(14)
+    cycles = draw.uniform(20, 400, (24, 1)) + [0, distance]
+    rows = [[1, weaker] @ np.sin(TURN * (np.outer(pair, TIME) + draw.random((2, 1)))) for pair in cycles]
+    for found, pair in zip(peaks_of_rows(tmp_path, rows, 2)[0], cycles, strict=True):
+        np.testing.assert_allclose(found, [(pair[0], 1), (pair[1], weaker)][:1 + (distance > 1)], rtol=1e-8)
+
+
+@pytest.mark.parametrize("cycles", [0.75, 1, 1.5, 2, 498.6, 499.4])
+def test_steady_tones_at_both_ends_of_the_spectrum(tmp_path, cycles):
+    found, said = peaks_of_rows(tmp_path, np.sin(TURN * (cycles * TIME + np.arange(8)[:, None] / 16)) + 3 * TIME, 2)
+    np.testing.assert_allclose(found, [[(cycles, 1)]] * 8, rtol=1e-7)
+    assert ("a peak in row 0 and 7 more has under two cycles" in said) == (cycles < 2)
+
+
+def test_one_year_of_temperatures(tmp_path):
+    angles = TURN * (np.arange(365) / 365 + np.arange(12)[:, None] / 12)
+    rows = 12 - 10 * np.cos(angles) + 2 * np.cos(2 * angles + 2.4) + np.random.default_rng(15).normal(0, 2, angles.shape)
+    np.testing.assert_allclose([row[0] for row in peaks_of_rows(tmp_path, rows, 1)[0]], [(1, 10)] * 12, rtol=0.3)
+
+
+def test_a_bend_is_no_larger_than_the_signal(tmp_path):
+    rows = np.array([TIME**2, TIME**3, np.exp(-3 * TIME), np.sqrt(TIME)]) + np.random.default_rng(16).normal(0, 0.02, (4, 1000))
+    found, said = peaks_of_rows(tmp_path, rows, 3)
+    assert max(row[0, 1] for row in found) < 0.25 and "may be drift" in said
+
+
+@pytest.mark.parametrize("window", [[], ["--window", "hann"], ["--window", "none"]])
+@pytest.mark.parametrize("dtype, amplitude", [("f4", 0.5), ("f4", 0.05), ("f8", 1e-9)])
+def test_a_small_wave_on_a_large_offset(tmp_path, window, dtype, amplitude):
+    found, said = peaks_of_rows(tmp_path, (101325 + amplitude * np.sin(TURN * 53 * TIME)).astype(dtype), 5, *window)
+    np.testing.assert_allclose(found[0], [(53, amplitude)], rtol=0.02)  # and none of the harmonics that rounding makes
+    assert said == ""
+
+
+@pytest.mark.parametrize("window", [[], ["--window", "hann"], ["--window", "none"]])
+def test_no_peak_gets_a_note(tmp_path, window):
+    last_bit = np.where(np.arange(1000) % 20 < 10, np.float32(101325), np.nextafter(np.float32(101325), np.float32(0)))
+    for row, dtype in ((last_bit, "float32"), (np.full(1000, 0.1), "float64"), (np.zeros(5), "float64")):
+        found, said = peaks_of_rows(tmp_path, row, 1, *window)
+        assert found[0].size == 0 and f"no peak: no oscillation exceeds the rounding error of {dtype}" in said
+    assert "no peak in column b:" in run("fft", "-c", "a,b", "--peaks", 1, *window, "-", input="a,b\n" + "1,2\n0,2\n" * 20, check=0).err
