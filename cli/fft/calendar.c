@@ -39,6 +39,14 @@ int64_t st_times_first_turn(const st_times *times) {
     return 0;
 }
 
+int64_t st_times_count_steps(const st_times *times, int direction) {
+    int64_t count = 0;
+    for (int64_t i = 1; i < times->count; i++) count += direction * (times->offsets[i] - times->offsets[i - 1]) > 0;
+    return count;
+}
+
+int st_times_fall(const st_times *times) { return st_times_count_steps(times, -1) > st_times_count_steps(times, 1); }
+
 int64_t st_times_count_repeats(const st_times *times) {
     int64_t repeats = 0;
     int rises = 0, falls = 0;
@@ -67,10 +75,11 @@ void st_times_pass_new_year(st_times *times) {
 }
 
 void st_times_pass_midnight(st_times *times) {
-    double added = 0, before = 0;
-    for (int64_t i = 0; i < times->count; i++) {
-        const double now = time_at(times, i);
-        if (now < HOUR && before >= DAY - HOUR && before < DAY) added += DAY;
+    const int falls = times->count > 2 && st_times_fall(times); /* one step across midnight looks like a fall */
+    double added = 0, before = time_at(times, 0);
+    for (int64_t i = 1; i < times->count; i++) {
+        const double now = time_at(times, i), earlier = falls ? now : before, later = falls ? before : now;
+        if (later < HOUR && earlier >= DAY - HOUR && earlier < DAY) added += falls ? -DAY : DAY;
         times->offsets[i] += added;
         before = now;
     }
@@ -230,9 +239,9 @@ int st_times_unpack(st_times *times, int digits, int32_t day, const st_stamp_lay
 int st_times_skip_to_hundreds(const st_times *times) {
     int64_t gaps = 0;
     for (int64_t i = 1; i < times->count; i++) {
-        const double step = times->offsets[i] - times->offsets[i - 1];
+        const double step = fabs(times->offsets[i] - times->offsets[i - 1]), later = fmax(time_at(times, i - 1), time_at(times, i));
         if (step == 1) continue;
-        if (step <= 40 || fmod(time_at(times, i), 100) > 1) return 0;
+        if (step <= 40 || fmod(later, 100) > 1) return 0;
         gaps += step < 100;
     }
     return gaps > 0;

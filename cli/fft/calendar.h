@@ -22,6 +22,12 @@ typedef struct st_stamp_layout {
 /* Returns the index of the first time that is not finite, repeats, or reverses the direction; 0 if there is none. */
 int64_t st_times_first_turn(const st_times *times);
 
+/* Returns the number of steps that rise if direction is 1, or that fall if it is -1. */
+int64_t st_times_count_steps(const st_times *times, int direction);
+
+/* Whether more steps fall than rise. */
+int st_times_fall(const st_times *times);
+
 /* Returns how many times equal the one before, or 0 if the others do not all move in one direction. */
 int64_t st_times_count_repeats(const st_times *times);
 
@@ -35,7 +41,7 @@ int st_times_unpack(st_times *times, int digits, int32_t day, const st_stamp_lay
 /* Whether the numbers have gaps, and each looks like a carry in a packed stamp: it skips at least 40, to the start of a hundred. */
 int st_times_skip_to_hundreds(const st_times *times);
 
-/* For times of day in seconds: adds a day whenever the clock passes midnight. */
+/* For times of day in seconds: adds a day whenever the clock passes midnight, or subtracts one if the times fall. */
 void st_times_pass_midnight(st_times *times);
 
 /* For dates that lack a year and were read in ST_ASSUMED_YEAR: continues past New Year, and removes February 29 if no time is on it. */

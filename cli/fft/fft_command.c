@@ -103,6 +103,12 @@ static void report_time_column(const fft_args *want, const st_signal *signal) {
     st_signal_note(signal, "rows are uneven: column %s has %s %.7g%s; %s%s", column, spacing, step, unit, use, are_used ? hint : "");
 }
 
+/* Without --time, the direction of time is a guess. Only derivatives and spectrograms depend on it. */
+static void report_direction(const fft_args *want, const st_signal *signal) {
+    if (signal->time.falls && want->time == NULL && (want->differint_text || want->spectrogram))
+        st_signal_note(signal, "the first column falls, so time runs from the last row to the first; --time none takes the rows' order");
+}
+
 static int read_signal(const fft_args *want, st_input *input, st_signal *signal) {
     const char *const column = want->text.options.column;
     const int is_table = column != NULL && (wants_times(want) || strchr(column, ',') != NULL);
@@ -142,6 +148,7 @@ static int read_signal(const fft_args *want, st_input *input, st_signal *signal)
     }
     warn_of_channels(signal);
     report_time_column(want, signal);
+    report_direction(want, signal);
     if (!input->is_text) return ST_CLI_OK;
     st_samples_note_sentinels(signal);
     return st_samples_resolve_lost(signal, input->name, needs_all_rows(want));
@@ -189,11 +196,14 @@ static int analyse(const fft_args *want, st_signal *signal, st_context *context)
         status = st_signal_density(signal, context, &how.segment, &density);
     }
 
+    /* Peaks and plots take the samples in the order of time. The density and the transform take them in that of the rows. */
+    if (signal->time.falls) st_signal_reverse(signal);
     const st_window window = has_plain_peaks(want, signal) ? ST_WINDOW_NONE : (st_window)want->window;
     if (status == ST_CLI_OK && (want->has_peaks || want->picture))
         status = st_peaks_find(signal, context, want->has_peaks ? want->peaks : DEFAULT_LABELED_PEAKS, window, &peaks);
     if (status == ST_CLI_OK && want->has_peaks) st_peaks_note(signal, &peaks);
     if (status == ST_CLI_OK) status = draw_plots(want, signal, context, &peaks, &density);
+    if (signal->time.falls) st_signal_reverse(signal);
 
     if (status == ST_CLI_OK && want->has_peaks) status = st_results_put_peaks(&how, signal, &peaks);
     if (status == ST_CLI_OK && want->density) status = st_results_put_signal(&how, &density);
@@ -214,7 +224,11 @@ static int transform(const fft_args *want, st_signal *signal, st_context *contex
     const st_results how = {
         .output = want->output, .json = want->json, .has_frequencies = signal->rate > 0 && !want->inverse && change.form == ST_FFT_COMPLEX};
 
+    /* A derivative runs forward in time. Its rows are printed in the order of the input. */
+    const int is_reversed = want->differint_text && signal->time.falls;
+    if (is_reversed) st_signal_reverse(signal);
     const int status = st_signal_transform(signal, context, &change);
+    if (is_reversed) st_signal_reverse(signal);
     if (status == ST_CLI_OK && want->real) st_signal_keep_real(signal);
     return status == ST_CLI_OK ? st_results_put_signal(&how, signal) : status;
 }
@@ -347,7 +361,7 @@ int st_cli_fft(int argc, char **argv) {
         {"time", 0, ST_OPTION_TEXT, "NAME|N|none",
          "text: the time column, which sets the unit of frequency (Hz for\n"
          "dates; terminals and plots show slow cycles per day or year); DATE,TIME\n"
-         "joins two. Default: the first column, used only to detect lost rows",
+         "joins two. Default: the first column, used only for lost rows and\nthe direction of time",
          &want.time, 0, 0, NULL, NULL},
         {"time-as", 0, ST_OPTION_WORD, "number|hh:mm|mm:ss|utc",
          "text: how to read --time: as plain numbers, not packed dates;\n08:30 as hh:mm or mm:ss; or dates without daylight saving time",

@@ -38,7 +38,7 @@ static double find_tick(const st_times *times) {
     return tick;
 }
 
-double st_times_spread_repeats(st_times *times, const int64_t *records) {
+static double spread_rising(st_times *times, const int64_t *records) {
     const double tick = find_tick(times), longest = 1.5 * tick;
     if (tick <= 0) return tick;
     double rows = 0, duration = 0;
@@ -49,11 +49,11 @@ double st_times_spread_repeats(st_times *times, const int64_t *records) {
         duration += step_to(times, end);
     }
     if (!(duration > 0 && isfinite(duration))) return 0;
-    const double step = duration / rows, first = times->offsets[0], direction = times->offsets[times->count - 1] > first ? 1 : -1;
+    const double step = duration / rows, first = times->offsets[0];
     double stamp = 0, anchor = 0, time = 0; /* elapsed: the previous timestamp, the time of row anchor_row, and that of the previous row */
     for (int64_t start = 0, anchor_row = 0, end; start < times->count; start = end) {
         end = group_end(times, start);
-        const double elapsed = fabs(times->offsets[start] - first);
+        const double elapsed = times->offsets[start] - first;
         if (start == 0 || elapsed - stamp > longest) { /* the rows after a pause fill the end of their tick */
             anchor = elapsed + fmax(0, tick - step * (double)(records[end - 1] + 1 - records[start]));
             if (start > 0) anchor = fmax(anchor, time + step);
@@ -62,10 +62,30 @@ double st_times_spread_repeats(st_times *times, const int64_t *records) {
         stamp = elapsed;
         for (int64_t i = start; i < end; i++) {
             time = anchor + step * (double)(records[i] - anchor_row);
-            times->offsets[i] = first + direction * time;
+            times->offsets[i] = first + time;
         }
     }
     return 1 / step;
+}
+
+/* Reverses the rows. Their numbers are negated, so that they still ascend. */
+static void reverse(st_times *times, int64_t *records) {
+    for (int64_t low = 0, high = times->count - 1; low <= high; low++, high--) {
+        const double offset = times->offsets[low];
+        const int64_t record = records[low];
+        times->offsets[low] = times->offsets[high];
+        records[low] = -records[high];
+        times->offsets[high] = offset;
+        records[high] = -record;
+    }
+}
+
+double st_times_spread_repeats(st_times *times, int64_t *records) {
+    const int falls = st_times_fall(times);
+    if (falls) reverse(times, records);
+    const double rate = spread_rising(times, records);
+    if (falls) reverse(times, records);
+    return rate;
 }
 
 void st_times_fill_rows(st_times *times, const int64_t *records, int64_t rows) {

@@ -178,6 +178,23 @@ int st_signal_transform(st_signal *signal, st_context *context, const st_signal_
     return st_exit_status(signal->command, status);
 }
 
+static void reverse(double *numbers, int64_t count) {
+    for (int64_t low = 0, high = count - 1; low < high; low++, high--) {
+        const double number = numbers[low];
+        numbers[low] = numbers[high];
+        numbers[high] = number;
+    }
+}
+
+void st_signal_reverse(st_signal *signal) {
+    for (int64_t row = 0; row < signal->outer; row++) reverse((double *)signal->numbers + row * signal->cols, signal->cols);
+    if (signal->places == NULL) return;
+
+    const double end = signal->places[signal->cols - 1];
+    reverse(signal->places, signal->cols);
+    for (int64_t i = 0; i < signal->cols; i++) signal->places[i] = end - signal->places[i];
+}
+
 void st_signal_keep_real(st_signal *signal) {
     const int64_t count = signal->is_complex ? signal->outer * signal->cols * signal->inner : 0;
     for (int64_t i = 0; i < count; i++) {

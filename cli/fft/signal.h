@@ -31,6 +31,7 @@ typedef struct st_signal {
         double step;               /* in the time column's unit; 0 without a time column */
         int32_t is_in_seconds;
         int32_t is_dates; /* the rate comes from a column of dates */
+        int32_t falls;    /* the file has the newest row first */
     } time;
     char names[ST_SIGNAL_COLUMNS][ST_SIGNAL_NAME]; /* column names if the rows come from a table; otherwise empty */
     char units[ST_SIGNAL_COLUMNS][ST_SIGNAL_NAME]; /* the units of rows from text, if known; otherwise empty */
@@ -64,6 +65,9 @@ typedef struct st_signal_change {
 } st_signal_change;
 
 int st_signal_transform(st_signal *signal, st_context *context, const st_signal_change *change);
+
+/* Reverses each row of a signal from text, and its places. Doing so twice restores the order. */
+void st_signal_reverse(st_signal *signal);
 
 /* Discards the imaginary parts. */
 void st_signal_keep_real(st_signal *signal);

@@ -19,6 +19,8 @@
 /* Pauses may make the times span so many steps for each row, or LEAST_SPAN: transforms take memory by the span. */
 enum { SPAN_A_ROW = 16, LEAST_SPAN = 1 << 20 };
 
+enum { REASON = ST_SIGNAL_NAME + 256 };
+
 const char *const st_time_readings[] = {"auto", "number", "hh:mm", "mm:ss", "utc", NULL};
 
 typedef struct timeline {
@@ -161,15 +163,16 @@ typedef struct usual_step {
 } usual_step;
 
 /* Steps of two lengths, a last digit apart, that keep the times within it of even ones. Lost rows make that nearly a whole step. */
-static int is_rounded(const timeline *line, const double *steps, size_t count) {
+static int is_rounded(const timeline *line, const double *steps, double shortest, double longest) {
+    const size_t count = (size_t)line->column.times.count - 1;
     const double mean = (line->column.times.offsets[count] - line->column.times.offsets[0]) / (double)count;
     double low = 0, high = 0;
     for (size_t i = 0; i < count; i++) {
-        if (fmin(steps[i] - steps[0], steps[count - 1] - steps[i]) > 1e-3 * steps[0]) return 0;
+        if (fmin(steps[i] - shortest, longest - steps[i]) > 1e-3 * shortest) return 0;
         low = fmin(low, (line->column.times.offsets[i] - line->column.times.offsets[0]) / mean - (double)i);
         high = fmax(high, (line->column.times.offsets[i] - line->column.times.offsets[0]) / mean - (double)i);
     }
-    const double digit = (steps[count - 1] - steps[0]) / fabs(mean);
+    const double digit = (longest - shortest) / fabs(mean);
     return count >= 16 && digit < 0.85 && high - low <= 2 * digit; /* the mean is of rounded times, too */
 }
 
@@ -179,9 +182,20 @@ static usual_step find_step(const timeline *line) {
     double *const steps = malloc(count * sizeof *steps), sum = 0, shorts = 0, near = 0, whole = 0, counted = 0;
     if (steps == NULL) return (usual_step){.step = 0};
     for (size_t i = 0; i < count; i++) steps[i] = fabs(line->column.times.offsets[i + 1] - line->column.times.offsets[i]);
-    qsort(steps, count, sizeof *steps, st_cli_compare_doubles);
-    const double median = steps[(count - 1) / 2], low = steps[count / 5],
-                 span = fabs(line->column.times.offsets[count] - line->column.times.offsets[0]);
+
+    const int64_t ranks[] = {0, (int64_t)count / 5, ((int64_t)count - 1) / 2, (int64_t)count - 1};
+    double ranked[4];
+    st_order_statistics_request request;
+    st_order_statistics_request_init(&request, 1, (int64_t)count, 4);
+    request.dtype = ST_F64;
+    request.threads = 1;
+    if (st_order_statistics(NULL, &request, steps, ranks, ranked) != ST_OK) {
+        free(steps);
+        return (usual_step){.step = 0};
+    }
+
+    const double shortest = ranked[0], low = ranked[1], median = ranked[2], longest = ranked[3];
+    const double span = fabs(line->column.times.offsets[count] - line->column.times.offsets[0]);
     for (size_t i = 0; i < count; i++)
         if (steps[i] <= 1.51 * low && 1.51 * steps[i] >= low) sum += steps[i], shorts++;
     for (size_t i = 0; i < count; i++) {
@@ -190,7 +204,7 @@ static usual_step find_step(const timeline *line) {
         whole += fabs(ratio - nearest) <= 0.25;
         counted += nearest;
     }
-    usual_step usual = {median, near >= 0.9 * (double)count, whole >= 0.9 * (double)count, is_rounded(line, steps, count)};
+    usual_step usual = {median, near >= 0.9 * (double)count, whole >= 0.9 * (double)count, is_rounded(line, steps, shortest, longest)};
     if (usual.is_rounded || usual.is_grid) usual.step = span / (usual.is_rounded ? (double)count : counted);
     free(steps);
     return usual;
@@ -201,6 +215,7 @@ static void take_places(st_signal *signal, timeline *line, const usual_step *usu
     const double step = usual->step;
     const double first = line->column.times.offsets[0];
     int is_even = 1;
+    signal->time.falls = line->column.times.offsets[1] < first;
     for (int64_t i = 0; i < line->column.times.count; i++) {
         line->column.times.offsets[i] = fabs(line->column.times.offsets[i] - first) / step;
         is_even = is_even && fabs(line->column.times.offsets[i] - (double)i) < 0.01;
@@ -223,12 +238,18 @@ static int use_times(st_signal *signal, const st_input *table, timeline *line, i
         st_signal_note(signal, "column %s skips to each next hundred, as a packed date does; %s", line->column.name,
                        is_named ? "these gaps count as lost rows (--time none: they do not)"
                                 : "even spacing is assumed (if rows are lost, name the column with --time)");
+        signal->time.falls = st_times_fall(times);
         if (!is_named) return ST_CLI_OK;
     }
     if (!is_named && !line->is_dates && !usual.is_regular) {
+        char argument[ST_TIME_ARGUMENT];
+        const char *const name = line->column.name;
+        st_time_argument(name, argument);
         if (usual.is_grid && !usual.is_rounded && span > (double)times->count)
-            st_signal_note(signal, "even spacing is assumed; if column %s has their times, some are lost: add --time %s", line->column.name,
-                           st_time_argument(line->column.name, (char[ST_TIME_ARGUMENT]){0}));
+            st_signal_note(signal, "even spacing is assumed; if column %s has their times, some are lost: add --time %s", name, argument);
+        else if (line->is_in_seconds && !usual.is_rounded)
+            st_signal_note(signal, "even spacing is assumed, but column %s has irregular times; --time %s uses them", name, argument);
+        signal->time.falls = (line->is_in_seconds || usual.is_rounded || usual.is_grid) && st_times_fall(times);
         return ST_CLI_OK;
     }
     if (isfinite(1 / step) && span <= fmax(LEAST_SPAN, SPAN_A_ROW * (double)times->count)) {
@@ -239,6 +260,7 @@ static int use_times(st_signal *signal, const st_input *table, timeline *line, i
     if (is_named)
         return st_cli_fail(signal->command, "%s: column %s spans %.0f steps with %lld rows; split the file at its pauses", table->name,
                            line->column.name, span, (long long)times->count);
+    signal->time.falls = st_times_fall(times);
     st_signal_note(signal, "column %s spans %.0f steps with %lld rows, so even spacing is assumed; split the file at its pauses",
                    line->column.name, span, (long long)times->count);
     return ST_CLI_OK;
@@ -294,16 +316,56 @@ static int resolve_repeats(st_signal *signal, timeline *line, int is_named) {
     return line->mean_rate < 0 ? st_signal_no_memory(signal) : ST_CLI_OK;
 }
 
-static int fail_turn(const st_signal *signal, const st_input *table, const timeline *line, int64_t turn) {
+/* Writes where the times stop rising or falling, and what to do about it. */
+static void describe_turn(const st_signal *signal, const st_input *table, const timeline *line, int64_t turn, char text[REASON]) {
     const st_time_cells *column = &line->column;
-    const int may_drop = column->options.missing == ST_MISSING_REFUSED && is_doubled(signal, column, turn);
-    return st_cli_fail(
-        signal->command,
-        "%s, line %lld: the time in column %s repeats, changes direction or is not finite; sort the rows, or give only --rate%s",
-        table->name, (long long)st_time_cells_line(table, column, column->records[turn]), column->name,
-        line->may_be_hours ? "; --time-as hh:mm reads hours and minutes"
-        : may_drop         ? "; --missing skip drops doubled rows"
-                           : "");
+    const char *other_fix = "";
+    if (line->may_be_hours)
+        other_fix = "; --time-as hh:mm reads hours and minutes";
+    else if (column->options.missing == ST_MISSING_REFUSED && is_doubled(signal, column, turn))
+        other_fix = "; --missing skip drops doubled rows";
+    else if (line->is_dates && (column->parts & ST_TIME_HAS_ZONE) == 0)
+        other_fix = ", or convert them to UTC if the clock was set back";
+    snprintf(text, REASON, "line %lld: the time in column %s repeats, changes direction or is not finite; sort the rows by time%s",
+             (long long)st_time_cells_line(table, column, column->records[turn]), column->name, other_fix);
+}
+
+static const char unused[] = "the first column is not used as times, so even spacing is assumed";
+
+static void note_unused(const st_signal *signal, const char *reason) { st_signal_note(signal, "%s: %s", unused, reason); }
+
+/* Whether plain numbers move in one direction in all but a few steps, as times with a misplaced row do. */
+static int is_nearly_sorted(const st_times *times) {
+    const int direction = st_times_fall(times) ? -1 : 1;
+    const int64_t along = st_times_count_steps(times, direction), against = st_times_count_steps(times, -direction);
+    return against > 0 && against <= 2 + times->count / 100 && 10 * along >= 9 * times->count;
+}
+
+/* Unsorted times are an error if --time names them. Otherwise they get a note, unless they may be no times at all. */
+static int reject_turn(const st_signal *signal, const st_input *table, const timeline *line, int64_t turn, int is_named) {
+    if (!is_named && !line->is_in_seconds && !is_nearly_sorted(&line->column.times)) return ST_CLI_OK;
+    char reason[REASON];
+    describe_turn(signal, table, line, turn, reason);
+    if (is_named) return st_cli_fail(signal->command, "%s, %s", table->name, reason);
+    note_unused(signal, reason);
+    return ST_CLI_OK;
+}
+
+static int reject_gaps(const st_signal *signal, const st_input *table, const timeline *line, int is_named) {
+    char reason[REASON];
+    snprintf(reason, sizeof reason, "column %s does not have one time per sample", line->column.name);
+    if (is_named) return st_cli_fail(signal->command, "%s: %s; name another, or give only --rate", table->name, reason);
+    if (line->column.cells != ST_CELLS_NUMBERS && line->column.times.count > 0) note_unused(signal, reason);
+    return ST_CLI_OK;
+}
+
+/* For a first column that could not be read. The last message says why. */
+static void note_unread_dates(const st_signal *signal, const st_input *table) {
+    char note[1024];
+    snprintf(note, sizeof note, "%s: %s", unused, st_last_message());
+    st_input named = {.options = table->options};
+    named.options.column_word = "time";
+    if (!signal->quiet && st_time_cells_begin_with_date(table, "1")) st_input_note(&named, NULL, note);
 }
 
 static int settle(st_signal *signal, const st_input *table, timeline *line, int is_named) {
@@ -313,17 +375,13 @@ static int settle(st_signal *signal, const st_input *table, timeline *line, int 
         if (strcmp(signal->names[row], column->name) == 0) return ST_CLI_OK;
     const int has_all_rows = column->rows == signal->cols;
     if (has_all_rows) drop_lost(signal, line);
-    if (!has_all_rows || line->untimed > (is_named ? times->count : times->count / 10))
-        return is_named ? st_cli_fail(signal->command, "%s: column %s does not have one time per sample; name another, or give only --rate",
-                                      table->name, column->name)
-                        : ST_CLI_OK;
+    if (!has_all_rows || line->untimed > (is_named ? times->count : times->count / 10)) return reject_gaps(signal, table, line, is_named);
     if (times->count < 2) return ST_CLI_OK;
     int status = interpret(signal, line);
     if (status == ST_CLI_OK) status = resolve_repeats(signal, line, is_named);
     if (status != ST_CLI_OK) return status;
     const int64_t turn = st_times_first_turn(times);
-    if (!is_named && (turn != 0 || times->offsets[1] < times->offsets[0])) return ST_CLI_OK;
-    if (turn != 0) return fail_turn(signal, table, line, turn);
+    if (turn != 0) return reject_turn(signal, table, line, turn, is_named);
     if (times->count < signal->cols - line->doubled) st_times_fill_rows(times, column->records, signal->cols - line->doubled);
     status = use_times(signal, table, line, is_named);
     if (signal->time.step > 0 && line->doubled > 0) st_samples_remove(signal, line->is_doubled);
@@ -333,10 +391,14 @@ static int settle(st_signal *signal, const st_input *table, timeline *line, int 
 static int read_and_settle(st_signal *signal, const st_input *table, timeline *line, const char *column, const char *format) {
     const st_status read = st_time_cells_read(table, column != NULL ? column : "1", format, &line->column);
     if (st_cli_interrupted()) return ST_CLI_INTERRUPTED;
+    if (read != ST_OK && column == NULL) {
+        note_unread_dates(signal, table);
+        return ST_CLI_OK;
+    }
     if (read != ST_OK) {
         st_input named = {.options = table->options};
         named.options.column_word = "time";
-        return column != NULL ? st_input_fail_text(&named, read) : ST_CLI_OK;
+        return st_input_fail_text(&named, read);
     }
     line->is_sequence = signal->interval > 0 && line->reading == ST_TIME_AS_AUTO && strcasecmp(line->column.unit, "Sequence") == 0;
     const int status = settle(signal, table, line, column != NULL);

@@ -12,7 +12,8 @@ extern const char *const st_time_readings[];
 /*
  * Sets `time` of a signal that was read from the table, and `places` if the rows are unevenly spaced. column is the value of --time, which
  * also sets the rate. If it is NULL, the first column is used if it looks like times. reading is one of ST_TIME_AS_*, and format is
- * that of --time-format or NULL. Removes doubled rows. Prints errors, and returns an exit status or ST_CLI_OK.
+ * that of --time-format or NULL. Removes doubled rows, and keeps the order of the others. Prints errors, and returns an exit status or
+ * ST_CLI_OK.
  */
 int st_time_column_read(st_signal *signal, const st_input *table, const char *column, int32_t reading, const char *format);
 

@@ -141,6 +141,16 @@ st_status st_time_cells_read(const st_input *table, const char *column, const ch
     return read_dates_and_times(table, &dates, found);
 }
 
+int st_time_cells_begin_with_date(const st_input *table, const char *column) {
+    st_delimited_options options = table->options.text;
+    options.column = column;
+    options.unit = options.null = NULL;
+    options.cells = ST_CELLS_DATES;
+    for (options.day = ST_DAY_FIRST; options.day <= ST_YEAR_FIRST; options.day++)
+        if (begins_with_number(table, options)) return 1;
+    return 0;
+}
+
 int64_t st_time_cells_line(const st_input *table, const st_time_cells *found, int64_t record) {
     st_delimited_block block = {.struct_size = sizeof block};
     st_delimited *reader = NULL;

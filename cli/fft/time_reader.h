@@ -24,6 +24,9 @@ typedef struct st_time_cells {
 /* Reads up to found->room times into buffers that the caller provides. time_format may be NULL. */
 st_status st_time_cells_read(const st_input *table, const char *column, const char *time_format, st_time_cells *found);
 
+/* Whether the column begins with a date, in any order of day, month and year. */
+int st_time_cells_begin_with_date(const st_input *table, const char *column);
+
 /* Returns the line of the file that has row `record`, for a message; -1 if it is unknown. */
 int64_t st_time_cells_line(const st_input *table, const st_time_cells *found, int64_t record);
 
