@@ -25,6 +25,7 @@ CALLS = [
     "m.addbmm(A, B[None], C[None], beta=2)", "F.linear(A, B, C[0])", "F.bilinear(A, B, m.stack([C, C]))",
     "F.bilinear(A, A, m.stack([B, B]), C[0, :2])", "F.conv1d(A, B[:, :, None], C[0])", "F.conv_transpose1d(A, B[:, :, None], C[0])",
     "m.zeros(4, 4).index_add(0, L, A, alpha=3)", "F.local_response_norm(A[None], 2)",
+    "F.softmin(A - 5, 1)", "F.softmin(A - 5, 1, dtype=m.float32)",
     "F.scaled_dot_product_attention(A[None], B, C, scale=1e-4)",
     "F.grid_sample(A[None, None], B.reshape(1, 2, 4, 2), padding_mode='reflection', align_corners=True)",
     "F.affine_grid(A[None, :2, :3], (1, 1, 3, 3), align_corners=True)",

@@ -8,6 +8,7 @@ import warnings
 from ..._core.dtypes import DTypeLike, int64
 from ..._core.errors import ArgumentError, BoundsError, DtypeError
 from ..._tensor import functions as T, views
+from ..._tensor.operators.narrow_integers import widened
 from ..._tensor.operators.primitives import COMPLEX, elementwise, positions
 from ..._tensor.tensor import Tensor
 from .arguments import functional, one_of, rounds_once, with_gradient_of
@@ -191,6 +192,8 @@ def log_softmax(x: Tensor, dim: int | None = None, _stacklevel: int = 3, dtype: 
 @functional
 def softmin(x: Tensor, dim: int | None = None, _stacklevel: int = 3, dtype: DTypeLike = None) -> Tensor:
     """Return ``softmax(-x)`` along `dim`."""
+    if dtype is None:  # with one, PyTorch accepts narrow integers, and wraps around
+        x = widened(x)
     return (-x).softmax(_implicit_axis(x, _stacklevel) if dim is None else dim, dtype)
 
 
