@@ -81,7 +81,8 @@ def test_a_write_that_drops_a_part_warns(write):
 
 
 @pytest.mark.parametrize("write", WRITES.values(), ids=WRITES)
-@pytest.mark.parametrize(("target", "source"), [("float32", "int64"), ("float32", "float64"), ("int64", "bool"), ("uint8", "int64")])
+@pytest.mark.parametrize(("target", "source"), [("float32", "int64"), ("float32", "float64"), ("int64", "bool"), ("bool", "int64"),
+                                                ("uint8", "int64")])
 def test_a_write_that_drops_nothing_is_silent(write, target, source):
     assert write(st.zeros(2, dtype=target), st.ones(2, dtype=source)).tolist() == [1, 1]
 

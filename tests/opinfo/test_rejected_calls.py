@@ -1,0 +1,59 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The gate of the calls that PyTorch rejects: only the listed ones are wrong. run_rejected.py explains the terms."""
+import importlib.util
+import json
+import subprocess
+import sys
+
+import pytest
+
+numpy = pytest.importorskip("numpy")
+pytest.importorskip("spiraltorch")
+import run_rejected  # noqa: E402
+from rejected_calls import Rejected  # noqa: E402
+from run_rejected import Outcome  # noqa: E402
+
+LISTED_COUNTS = {"torch": 23, "legacy": 48}
+MOST_WRONG = {"torch": 63, "legacy": 207}  # calls; the list names only their operators and dtypes
+LEAST_RIGHT = 9600  # so that refusing every call cannot pass
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the recorder forks PyTorch, and limits its memory")
+@pytest.mark.parametrize("mode", ["torch", pytest.param("legacy", marks=pytest.mark.long)])
+def test_only_the_listed_calls_are_wrong(mode):
+    for package in ("torch", "expecttest"):
+        if importlib.util.find_spec(package) is None:
+            pytest.skip(f"{package} is not installed; tools/get_python_peers.sh creates the reference environment")
+    command = [sys.executable, run_rejected.__file__, *(["--legacy"] if mode == "legacy" else [])]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=3000, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+    counts = json.loads(done.stdout.splitlines()[-1])
+    assert counts["wrong"] <= MOST_WRONG[mode] and counts["right"] >= LEAST_RIGHT
+
+
+@pytest.mark.parametrize("mode", LISTED_COUNTS)
+def test_the_list_only_shrinks(mode):
+    assert len(run_rejected.listed_differences(mode)) == LISTED_COUNTS[mode], "fix the call instead of listing it, or lower the count"
+
+
+def test_each_listed_difference_has_a_reason():
+    for paragraph in run_rejected.DIFFERENCES.read_text(encoding="utf-8").split("\n\n"):
+        assert paragraph.startswith("# ")
+
+
+@pytest.mark.parametrize(("found", "dtype", "has_warned", "verdict"), [
+    (2, "float32", False, "right"), (254, "float32", False, "wrong"), (254, "int64", False, "wrong"), (254, "float32", True, "warned"),
+    (254, "uint8", False, "narrow"),
+])
+def test_differences_are_found(found, dtype, has_warned, verdict):
+    case = Rejected("function", None, "dtype", "uint8", None, "", [numpy.array(2.0)], False)
+    assert run_rejected.verdict_of("dist", case, [numpy.array(found, dtype)], has_warned) == verdict
+
+
+@pytest.mark.parametrize(("before", "now", "count"), [
+    (Outcome("wrong", ["int8"]), Outcome("right", ["int64"]), 0), (Outcome("refused", []), Outcome("refused", []), 0),
+    (Outcome("unchecked", ["int8"]), Outcome("refused", []), 1), (Outcome("right", ["int8"]), Outcome("right", ["int64"]), 1),
+])
+def test_new_errors_and_dtypes_are_found(before, now, count):
+    assert len(run_rejected.regressions({("dist", 0): before}, {("dist", 0): now})) == count
