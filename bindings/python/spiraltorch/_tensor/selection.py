@@ -256,9 +256,8 @@ def _searched_elements(x: typing.Any) -> typing.Any:
     return elements.astype("float64", copy=False) if elements.itemsize >= 8 else elements
 
 
-def _found_rows(database: typing.Any, elements: typing.Any, indices: typing.Any) -> typing.Any:
-    """Return the rows at `indices`, as a tensor if they can have a gradient. The padding reads row 0, even of an empty database."""
-    at = numpy.maximum(indices, 0)
+def _found_rows(database: typing.Any, elements: typing.Any, at: typing.Any) -> typing.Any:
+    """Return the rows with the indices `at`, as a tensor if they can have a gradient. An empty database has a row 0, for the padding."""
     if isinstance(database, Tensor) and database.is_floating_point():
         return _run(_ROWS, database if len(database) else database.sum(0, keepdim=True), _wrap(at))
     return (elements if len(elements) else elements.sum(0, keepdims=True))[at]
@@ -280,11 +279,15 @@ def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.A
         return _engine.TopK(_cast(_wrap(exact), result_kind), _wrap(indices))
 
     kind = float32 if first.dtype.char in _HELD_BY_FLOAT32 and second.dtype.char in _HELD_BY_FLOAT32 else float64
-    each, found = _cast(queries, kind).unsqueeze(-2), _cast(_found_rows(database, second, indices), kind)
+    is_missing = indices < 0
+    has_padding = numpy.count_nonzero(is_missing) > 0
+    at = numpy.maximum(indices, 0) if has_padding else indices
+
+    each, found = _cast(queries, kind).unsqueeze(-2), _cast(_found_rows(database, second, at), kind)
     if metric == "l2":
         values = ((each - found)**2).sum(-1)
     else:
         values = (_normalized(each) * _normalized(found) if metric == "cosine" else each * found).sum(-1)
-    if (indices < 0).any():
-        values = values + _wrap(numpy.where(indices < 0, numpy.nan, 0), kind)
+    if has_padding:
+        values = values + _wrap(numpy.where(is_missing, numpy.nan, 0), kind)
     return _engine.TopK(_cast(values, result_kind), _wrap(indices))
