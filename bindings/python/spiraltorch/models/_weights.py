@@ -57,7 +57,7 @@ def refuse_quantized(weights: Mapping[str, Tensor], is_declared: bool) -> None:
         layer, _, role = name.rpartition(".")
         matrix = weights.get(f"{layer}.weight")
         if role in ("weight", "qweight") and tensor.ndim >= 2 and not tensor.dtype.is_floating_point:
-            raise ValueError(f"{name} is {tensor.dtype}: {UNQUANTIZED_ADVICE}")
+            raise ValueError(f"{name} has integers: {UNQUANTIZED_ADVICE}")
         if role in ("weight", "bias") or matrix is None or matrix.ndim < 2:
             continue
         if (is_declared and "scale" in role) or (matrix.dtype.is_floating_point and _fits_float8(matrix)):
