@@ -82,6 +82,80 @@ def test_an_output_layer_of_another_shape_is_refused(tmp_path):
         st.models.load(write(tmp_path, made(tie_word_embeddings=True), {"lm_head.weight": torch.randn(31, 16)}))
 
 
+def tied_and_untied(family, folder):
+    """Two models from one tied config.json. The second checkpoint has a trained output layer, which releases up to 0.10.0 dropped."""
+    theirs = made(family, tie_word_embeddings=True)
+    return st.models.load(write(folder, theirs)), st.models.load(write(folder, theirs, {"lm_head.weight": torch.randn(30, 16)}))
+
+
+def logits(model):
+    return model(IDS.numpy()).numpy(force=True)
+
+
+def train_step(model, optimizer):
+    optimizer.zero_grad()
+    model(IDS.numpy()).square().mean().backward()
+    optimizer.step()
+
+
+@pytest.mark.parametrize("family", DECODERS)
+@pytest.mark.parametrize("strict", [True, False])
+def test_training_resumes_from_a_state_with_a_tied_output_layer(family, strict, tmp_path):
+    tied, resumed = tied_and_untied(family, tmp_path)
+    optimizers = [st.optim.Adam(model.parameters(), 0.01) for model in (tied, resumed)]
+    train_step(tied, optimizers[0])
+    st.save([tied.state_dict(), optimizers[0].state_dict()], tmp_path / "saved.pt")
+
+    weights, moments = st.load(tmp_path / "saved.pt")
+    assert not any(resumed.load_state_dict(weights, strict))
+    optimizers[1].load_state_dict(moments)
+    train_step(tied, optimizers[0])
+    train_step(resumed, optimizers[1])
+    np.testing.assert_array_equal(logits(resumed), logits(tied))
+
+
+@pytest.mark.parametrize("family", ["gpt2", "llama"])
+@pytest.mark.parametrize("assign", [False, True])
+def test_the_output_layer_follows_each_state_inside_another_module(family, assign, tmp_path):
+    models = tied_and_untied(family, tmp_path)
+    rebuilt = type(models[1])(models[1].config).eval()
+    for model in (*models, *models):
+        state = {f"inner.{name}": weight.numpy().copy() for name, weight in model.state_dict().items()}
+        st.nn.ModuleDict({"inner": rebuilt}).load_state_dict(state, assign=assign)
+        np.testing.assert_array_equal(logits(rebuilt), logits(model))
+        assert not any(module.training for module in rebuilt.modules())
+
+
+@pytest.mark.parametrize("family", ["gpt2", "llama"])
+def test_a_refused_or_partial_state_leaves_the_output_layer(family, tmp_path):
+    tied, untied = tied_and_untied(family, tmp_path)
+    for model, other in ((tied, untied), (untied, tied)):
+        before = logits(model)
+        with pytest.raises(ValueError, match="extra: is not in the module"):
+            model.load_state_dict({**other.state_dict(), "extra": st.ones(1)})
+        np.testing.assert_array_equal(logits(model), before)
+
+    embeddings = dict(list(tied.state_dict().items())[:1])
+    assert "lm_head.weight" in untied.load_state_dict(embeddings, strict=False).missing_keys
+    np.testing.assert_array_equal(logits(untied), before)
+
+
+@pytest.mark.parametrize("family", ["gpt2", "llama"])
+def test_an_output_layer_of_the_config_or_the_caller_is_required(family, tmp_path):
+    tied, replaced = tied_and_untied(family, tmp_path)
+    replaced.lm_head = st.nn.Linear(16, 30, bias=False)
+    for model in (replaced, type(tied)({**tied.config, "tie_word_embeddings": False})):
+        with pytest.raises(ValueError, match="lm_head.weight: is not in the state"):
+            model.load_state_dict(tied.state_dict())
+
+
+@pytest.mark.parametrize("device", ["cpu", "meta"])
+def test_a_state_with_the_shared_matrix_under_both_names_stays_tied(device, tmp_path):
+    tied = tied_and_untied("llama", tmp_path)[0].to(device)
+    state = {**tied.state_dict(), "lm_head.weight": tied.state_dict()["model.embed_tokens.weight"].clone()}
+    assert tied.load_state_dict(state, strict=False).unexpected_keys == ["lm_head.weight"]
+
+
 # ---- quantization ----
 
 

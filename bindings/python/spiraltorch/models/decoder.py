@@ -2,6 +2,7 @@
 """The base class of causal language models: generation, streaming and chat."""
 from __future__ import annotations
 
+import contextlib
 import operator
 from typing import Any, Generator, Iterator, Mapping, Sequence
 
@@ -9,7 +10,9 @@ from .._core.dtypes import ArrayLike, numpy
 from .._engine import sample
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
+from ..nn._state_dict import WithAdaptiveChildren
 from ..nn.linear import Linear
+from ..nn.parameter import unset_parameters
 from . import _chat_template
 from ._causal_attention import Attention, Batch, Cache, cached_length
 from ._generation import Generation
@@ -48,12 +51,23 @@ def _check_options(options: Mapping[str, Any], rows: int, vocabulary: int) -> No
             raise TypeError(f"{error}; the options are those of spiraltorch.sample, and a chat template's go in variables=") from None
 
 
-class Decoder(TextModel):
+def _differs(head: Any, table: Any) -> bool:
+    """Whether two entries of a state, which are tensors or arrays, are known to be different matrices."""
+    if getattr(head, "is_meta", False) or getattr(table, "is_meta", False):
+        return False
+    head, table = (entry if isinstance(entry, Tensor) else _wrap(entry) for entry in (head, table))
+    return bool(head.shape != table.shape or not head.equal(table.to(head)))
+
+
+class Decoder(WithAdaptiveChildren, TextModel):
     """A causal language model. Threads may share one: each call has its own KV cache, which starts as a copy of any known prefix.
 
     chat_template: the Jinja template that `chat` uses, or None. If you assign another one, it also replaces the model's template for tools.
     end_tokens: token ids that end a text, besides the eos_token_id of the config. Loading adds the eos_token_id of generation_config.json
         and the tokenizer's eos_token.
+
+    If the config ties the output layer to the embeddings, `load_state_dict` follows the state. An ``lm_head.weight`` that differs from the
+    state's embeddings unties the layer, so create the optimizer afterward. A state that lacks only that key ties it again.
     """
 
     chat_template: str | None = None
@@ -106,19 +120,44 @@ class Decoder(TextModel):
     def _st_logits(self, hidden: Tensor) -> Tensor:
         raise NotImplementedError
 
-    def _st_add_output_layer(self, vocabulary: int, width: int) -> None:
-        """Give the model an output layer of its own, instead of its embeddings."""
-        self.lm_head: Linear | None = Linear(width, vocabulary, bias=False)
+    def _st_set_output_layer(self, layer: Linear | None) -> None:
+        """Give the model an output layer of its own, or with None let it use its embeddings."""
+        self.lm_head = layer
+
+    def _st_untie_for(self, weights: Mapping[str, Any], prefix: str = "") -> None:
+        """Untie the output layer if the weights have one that differs from their embeddings. Training it leaves config.json as it was."""
+        head = weights.get(f"{prefix}lm_head.weight")
+        table = next((weights[prefix + name] for name in self._st_embedding_names if prefix + name in weights), None)
+        if head is None or table is None or getattr(self, "lm_head", None) is not None or not _differs(head, table):
+            return
+
+        own = self.get_parameter(self._st_embedding_names[0])
+        with unset_parameters():
+            layer = Linear(own.shape[1], own.shape[0], bias=False, device=own.device, dtype=own.dtype)
+        vars(layer)["_st_is_optional"] = True  # unlike a layer that the config or the caller asked for
+        self._st_set_output_layer(layer.train(self.training).requires_grad_(own.requires_grad))
 
     def _st_adapt_to(self, weights: Mapping[str, Tensor]) -> None:
-        """Untie the output layer if a checkpoint has one that differs from its embeddings. Training it leaves config.json as it was."""
-        head = weights.get("lm_head.weight")
-        table = next((weights[name] for name in self._st_embedding_names if name in weights), None)
-        if head is None or table is None or getattr(self, "lm_head", None) is not None:
-            return
-        if head.shape != table.shape or not head.equal(table):
-            self._st_add_output_layer(*self.get_parameter(self._st_embedding_names[0]).shape)
-            self.config["tie_word_embeddings"] = False
+        self._st_untie_for(weights)
+
+    @contextlib.contextmanager
+    def _st_adapted_to(self, state: Mapping[str, Any], prefix: str) -> Iterator[None]:
+        """Earlier releases kept such a model tied. Their states mean the same model only if its output layer is tied again."""
+        before = getattr(self, "lm_head", None)
+        if not hasattr(before, "_st_is_optional"):
+            self._st_untie_for(state, prefix)
+        elif [name for name, _ in self.named_parameters() if prefix + name not in state] == ["lm_head.weight"]:
+            self._st_set_output_layer(None)
+
+        layer = getattr(self, "lm_head", None)
+        try:
+            yield
+        except BaseException:
+            if layer is not before:
+                self._st_set_output_layer(before)
+            raise
+        if layer is not None and hasattr(layer, "_st_is_optional"):
+            layer.weight._is_optional = True  # Optimizer.load_state_dict reads it
 
     def _st_tied_weights(self, weights: Mapping[str, Tensor]) -> dict[str, Tensor]:
         """The weights without a tied output layer. A checkpoint may have the shared matrix under either name, or under both."""

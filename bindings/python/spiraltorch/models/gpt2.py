@@ -92,11 +92,12 @@ class GPT2(Decoder):
         self.config.choice("is_causal", True, None)
         self.transformer = _Transformer(self.config)
         if not self.config.choice("tie_word_embeddings", True, False):
-            self._st_add_output_layer(*self.transformer.wte.weight.shape)
+            vocabulary, width = self.transformer.wte.weight.shape
+            self._st_set_output_layer(nn.Linear(width, vocabulary, bias=False))
 
-    def _st_add_output_layer(self, vocabulary: int, width: int) -> None:
-        super()._st_add_output_layer(vocabulary, width)
-        self._st_is_tied = False
+    def _st_set_output_layer(self, layer: nn.Linear | None) -> None:
+        super()._st_set_output_layer(layer)
+        self._st_is_tied = layer is None
 
     def own_weights(self, weights: dict[str, Tensor]) -> dict[str, Tensor]:
         """Rename a checkpoint's weights for this module, and drop the causal masks and a tied output layer."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import collections.abc
+import contextlib
 import inspect
 import os
 import typing
@@ -56,6 +57,14 @@ class WithOptionalChildren:
     """A mixin for a module with submodules that earlier releases did not have. A state may lack all of them together."""
 
     _optional_children: typing.Sequence[str] = ()
+
+
+class WithAdaptiveChildren:
+    """A mixin for a module whose submodules depend on the state that it loads, also as a part of another module."""
+
+    def _st_adapted_to(self, state: _State, prefix: str) -> typing.ContextManager[None]:
+        """Add or remove submodules to fit the entries under `prefix`. An error while loading, inside this context, undoes that."""
+        raise NotImplementedError
 
 
 class Serializable(Callable):
@@ -155,7 +164,12 @@ class Serializable(Callable):
             raise TypeError(f"state: is a path; give load({os.fspath(state)!r})")
         if not isinstance(state, collections.abc.Mapping):
             raise TypeError(f"state: expected a dict, but got {type(state).__name__}")
-        return _Loader(self, state, strict, assign).load()
+
+        with contextlib.ExitStack() as adaptations:
+            for prefix, module in list(_prefixed_modules(self, "")):
+                if isinstance(module, WithAdaptiveChildren):
+                    adaptations.enter_context(module._st_adapted_to(state, prefix))
+            return _Loader(self, state, strict, assign).load()
 
 
 class _Loader:
