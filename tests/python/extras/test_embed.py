@@ -157,6 +157,18 @@ def test_tensors_are_named_by_value(name, both_semantics):
     assert found.place(children[-1] + 1, parents[-1:]) == expected.place(13, [3]) and 13 in found
 
 
+@pytest.mark.parametrize("name", ["spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
+def test_tensors_that_are_compared_by_identity_warn(name, both_semantics):
+    library = pytest.importorskip(name)
+    tensor = library.tensor([(1, 0), (2, 0)], dtype=library.int64)
+    columns = zip(tensor[:, :1], tensor[:, 1:], strict=True)
+    for given in (columns, {1: tensor[0, 1:], 2: tensor[1, 1:]}, [((child, "a"), (parent, "a")) for child, parent in tensor]):
+        with pytest.warns(st.ArgumentWarning, match="^pairs: .* equal values become different nodes") as caught:
+            assert len(st.embed(given, **QUICK)) == 4
+        assert [each.filename for each in caught] == [__file__]
+
+
+@pytest.mark.filterwarnings("error")
 def test_other_names_stay():
     days, layer = numpy.array([["2020-01-02", "2020-01-01"]], "datetime64[ns]"), st.nn.ReLU()
     assert [type(each) for each in st.embed(days, **QUICK).names] == [numpy.datetime64] * 2

@@ -6,6 +6,7 @@ import array
 import os
 
 from .. import _engine
+from .._core.errors import ArgumentWarning, warn_caller
 from .._core.exports import set_module
 from ..tuning import Bar
 
@@ -25,10 +26,18 @@ def _is_missing(name: object) -> bool:
         return True
 
 
+def _is_array(name: object) -> bool:
+    """Return whether a name is an array or a tensor of any library. NumPy's scalars are not."""
+    return hasattr(name, "__dlpack__") and not isinstance(name, type)
+
+
+def _holds_array(name: object) -> bool:
+    return any(map(_holds_array, name)) if isinstance(name, tuple) else _is_array(name)
+
+
 def _name_of(name: Any) -> Any:
     """Return the value of a 0-d tensor, which is hashed by identity and so would equal no other name. Other names stay."""
-    is_array = hasattr(name, "__dlpack__")  # of any library; NumPy's scalars lack it
-    return name.item() if is_array and getattr(name, "ndim", None) == 0 else name
+    return name.item() if _is_array(name) and getattr(name, "ndim", None) == 0 else name
 
 
 def _links_of(graph: Any) -> Iterator[tuple[Any, Any]]:
@@ -76,6 +85,10 @@ def _number(pairs: object) -> tuple[list[Any], array.array[int], int, int]:
         else:
             links.append(numbers.setdefault(child, len(numbers)))
             links.append(numbers.setdefault(parent, len(numbers)))
+
+    if any(map(_holds_array, numbers)):
+        warn_caller("pairs: a name is a tensor with axes, or a tuple that holds a tensor, so equal values become different nodes; convert "
+                    "it with item() or tolist()", ArgumentWarning)
     return list(numbers), links, missing, selfs
 
 
@@ -251,8 +264,8 @@ def embed(pairs: object, dim: int = 5, *, epochs: int = 300, seed: int = 1, test
 
     pairs: the (child, parent) relation: an iterable of pairs, an (n, 2) array or tensor, a dict from child to parent or list of parents, a
         two-column pandas or polars DataFrame, or a networkx DiGraph. Names are any hashable values, and a 0-d tensor stands for its value.
-        Ancestors are derived from the parents. A graph's edges should point from child to parent, but those of a tree are reversed if
-        necessary.
+        Any other tensor in a name is compared by identity, with an ArgumentWarning. Ancestors are derived from the parents. A graph's edges
+        should point from child to parent, but those of a tree are reversed if necessary.
     dim: the number of dimensions.
     epochs: the number of passes over the nodes.
     seed: the random seed. The same seed gives bit-identical results for any number of threads.
