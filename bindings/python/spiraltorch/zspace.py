@@ -196,8 +196,6 @@ class Hypergrad:
         array = unmasked_array(weights, "weights")
         if array.dtype != "float32" or not array.flags.c_contiguous or not array.flags.writeable:
             raise ValueError("weights: are updated in place; give a writable, C-contiguous float32 array")
-        if array.size != self.shape[0] * self.shape[1]:
-            raise ValueError(f"weights: has shape {array.shape}; expected {self.shape}")
         check_shape(array.shape, "weights", self.shape)
         _engine.hypergrad_run(self._held, 2, array, None)
         if isinstance(weights, Tensor):

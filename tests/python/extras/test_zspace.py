@@ -84,7 +84,7 @@ def test_arrays_of_the_callers_library_come_back():
     (lambda: zspace.WaveEncoder().encode_fixed("a", 0), ValueError, "dim: 0"),
     (lambda: zspace.Hypergrad(1, 2, optimiser="sgd"), ValueError, "plain, momentum, adam"),
     (lambda: zspace.Hypergrad(1, 2).apply(numpy.zeros((1, 2))), ValueError, "float32"),
-    (lambda: zspace.Hypergrad(1, 2).accumulate_wave([1.0, 2.0, 3.0]), ValueError, "wave|x: has 12 bytes"),
+    (lambda: zspace.Hypergrad(1, 2).accumulate_wave([1.0, 2.0, 3.0]), ValueError, "wave: has shape"),
     (lambda: zspace.Hypergrad(1, 2).accumulate_rows([1], [[1.0, 2.0]]), ValueError, "row"),
     (lambda: zspace.Topos(saturation=-1), ValueError, "saturation"),
     (lambda: zspace.Topos(max_depth=3).allows(4), st.Error, "recursion"),

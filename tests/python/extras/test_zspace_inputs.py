@@ -49,7 +49,7 @@ def test_shapes_that_mix_up_rows_warn_and_keep_their_result(name, call):
         with pytest.warns(st.ArgumentWarning, match=rf"^{name}: has shape .* as \(6, 4\)") as caught:
             assert call(NUMBERS.reshape(shape)) == expected
         assert [each.filename for each in caught] == [__file__]
-    with pytest.raises(ValueError):
+    with pytest.raises(ValueError, match=rf"^{name}: has shape \(4, 5\); expected \(6, 4\)"):
         call(numpy.zeros((4, 5), "float32"))
 
 

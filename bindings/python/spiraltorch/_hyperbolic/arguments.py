@@ -52,8 +52,10 @@ def _boundaries(shape: tuple[int, ...]) -> set[int]:
 
 
 def check_shape(shape: tuple[int, ...], name: str, expected: tuple[int, ...]) -> None:
-    """Warn if reading an array in the expected shape scrambles its rows, as for a transposed one. The engine rejects another size."""
-    if shape == expected or math.prod(shape) != math.prod(expected) or 0 in shape:
+    """Warn if reading an array in the expected shape scrambles its rows, as for a transposed one. Raises ValueError for another size."""
+    if math.prod(shape) != math.prod(expected):
+        raise ValueError(f"{name}: has shape {shape}; expected {expected}")
+    if shape == expected or 0 in shape:
         return
 
     own, wanted = _boundaries(shape), _boundaries(expected)
