@@ -29,11 +29,11 @@ int st_peaks_are_near(const st_peak *peaks, int64_t count, double cycles) {
     return 0;
 }
 
-/* A fit may move far from its start. Starting there again would not help. */
-static int is_new(const st_known_tones *known, st_peak tone) {
+/* A fit may move far from its start. Starting there again, within `radius` cycles of `start`, would not help. */
+static int is_new(const st_known_tones *known, st_peak tone, double start, double radius) {
     for (int64_t i = 0; i < known->count; i++) {
         if (fabs(known->fitted[i].cycles - tone.cycles) < known->distance) return 0;
-        if (fabs(known->seen[i].cycles - tone.cycles) < 0.25) return 0;
+        if (fabs(known->seen[i].cycles - start) < radius) return 0;
     }
     return tone.amplitude > known->least;
 }
@@ -96,7 +96,7 @@ st_next_tone st_next_tone_of_periodogram(const st_periodogram *of, const st_know
         total += powers[k];
         if (powers[k] <= too_low || (k > first && powers[k] <= powers[k - 1]) || (k < last && powers[k] < powers[k + 1])) continue;
         const st_peak tone = periodogram_peak(of, k);
-        if (!is_new(known, tone)) continue;
+        if (!is_new(known, tone, tone.cycles, 0.25)) continue;
         add_rival(&all, tone);
         too_low = all.peaks[0].amplitude * all.peaks[0].amplitude / 2; /* no parabola doubles the power of its bin */
     }
@@ -124,7 +124,7 @@ int st_hann_peak(const st_windowed *of, const st_known_tones *known, int64_t k, 
     const double *sizes = of->amplitudes;
     if (sizes[k] <= known->least || (k > 1 && sizes[k] <= sizes[k - 1]) || (k < of->sums.last && sizes[k] < sizes[k + 1])) return 0;
     *tone = hann_tone(of, k);
-    return is_new(known, *tone);
+    return is_new(known, *tone, (double)k, 0.5);
 }
 
 st_next_tone st_next_tone_of_hann(const st_windowed *of, const st_known_tones *known) {

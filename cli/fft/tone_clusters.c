@@ -3,13 +3,15 @@
  * tone_clusters.c - a joint fit resolves close steady tones, but it also imitates an envelope, with tones that cancel each other. Their
  * amplitudes can be twice that of any frequency in the row, and the largest need not be at the peak of the spectrum.
  *
- * Steady tones let the fit converge, keep their distance, and leave little nearby. A cluster that fails one of these tests is reported as
- * the search met it: first the single sinusoid that fits best, then the peaks of what was left. Subtracting a sinusoid from a short
- * burst can raise the spectrum beside it, so those peaks are kept below the first.
+ * Steady tones let the fit converge, keep their distance, leave little nearby, and do not cancel for long. A cluster that fails one of
+ * these tests is reported as the search met it: first the single sinusoid that fits best, then the peaks of what was left. Subtracting a
+ * sinusoid from a short burst can raise the spectrum beside it, so those peaks are kept below the first.
  */
 #include "fft/tone_clusters.h"
 
 #include <math.h>
+
+static const double pi = 3.14159265358979323846;
 
 /* Tones within this many cycles per span can overlap by a tenth. After pauses, more distant ones can, too. */
 static const double reach = 3, neighbor_overlap = 0.1;
@@ -93,6 +95,31 @@ static int leaves_much(const cluster *group, const st_tone_fit *fit, const st_pe
     return sqrt(highest) > 0.1 * amplitude && st_power_stands_out(highest, mean_power, sums->last);
 }
 
+/*
+ * Whether the tones cancel each other in much of the row. A burst is the Fourier series of any period that keeps its copies outside the
+ * row, so resolved tones can fit it well. Two steady tones are this quiet for at most a tenth of a beat.
+ */
+static int is_burst(const cluster *group, const st_tone_fit *fit, const st_sample_times *sampling) {
+    enum { POINTS = 64 };
+    double envelope[POINTS], highest = 0;
+    for (int32_t point = 0; point < POINTS; point++) {
+        const double u = st_sample_times_place(sampling, point * (sampling->count - 1) / (POINTS - 1)) / sampling->span - 0.5;
+        double real = 0, imaginary = 0;
+        for (int32_t i = 0; i < group->count; i++) {
+            const st_tone *tone = &fit->tones[group->members[i]];
+            const double angle = 2 * pi * tone->cycles * u;
+            real += tone->cosine * cos(angle) + tone->sine * sin(angle);
+            imaginary += tone->cosine * sin(angle) - tone->sine * cos(angle);
+        }
+        envelope[point] = hypot(real, imaginary);
+        highest = fmax(highest, envelope[point]);
+    }
+
+    int32_t quiet = 0;
+    for (int32_t point = 0; point < POINTS; point++) quiet += envelope[point] < 0.15 * highest;
+    return 4 * quiet > POINTS;
+}
+
 void st_tone_clusters_settle(const st_tone_fit *fit, const st_peak *first_fits, const st_periodogram *residual, st_known_tones *known) {
     int is_collected[ST_TONES_TOGETHER] = {0};
     for (int32_t first = 0; first < fit->count; first++) {
@@ -100,7 +127,9 @@ void st_tone_clusters_settle(const st_tone_fit *fit, const st_peak *first_fits, 
         const cluster group = collect(fit, first, is_collected);
         const double amplitude = first_fits[first].amplitude;
         if (group.count == 1 || !has_changed(&group, known, first_fits[first])) continue;
-        if (!is_crowded(&group, fit, known, amplitude) && !leaves_much(&group, fit, residual, amplitude)) continue;
+        const int is_unsteady = is_crowded(&group, fit, known, amplitude) || leaves_much(&group, fit, residual, amplitude) ||
+                                is_burst(&group, fit, &residual->sums.sampling);
+        if (!is_unsteady) continue;
 
         known->fitted[first] = first_fits[first];
         for (int32_t i = 1; i < group.count; i++) {

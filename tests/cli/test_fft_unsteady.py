@@ -79,9 +79,18 @@ def test_a_decaying_tone_has_its_mean_amplitude(tmp_path):
 
 def test_gliding_tones_are_no_stronger_than_their_spectrum(tmp_path):
     glides = np.linspace(3, 12, 40)[:, None]
-    rows = np.exp(-2 * TIME) * np.sin(TURN * (200 + glides * TIME) * TIME)
+    rising = np.exp(-2 * TIME) * np.sin(TURN * (200 + glides * TIME) * TIME)
+    falling = np.exp(-TIME) * np.sin(TURN * (140 * TIME - np.linspace(2, 12, 40)[:, None] * np.exp(-3 * TIME)))  # as a drum's pitch
+    rows = np.r_[rising, falling]
     found = np.array([row[0, 1] for row in peaks_of_rows(tmp_path, rows, 3)[0]])
     np.testing.assert_allclose(found, abs(np.fft.rfft(rows, 16000)).max(1) / 500, rtol=0.06)
+
+
+def test_a_tone_in_the_middle_has_its_mean_amplitude(tmp_path):
+    gates = abs(TIME - 0.5) < np.linspace(0.03, 0.48, 60)[:, None]
+    found = np.array([row[0] for row in peaks_of_rows(tmp_path, gates * np.sin(TURN * 140.3 * TIME), 3)[0]])
+    np.testing.assert_allclose(found[:, 0], 140.3, atol=0.3)
+    np.testing.assert_allclose(found[:, 1], gates.mean(1), rtol=0.15)
 
 
 def test_a_named_window_discounts_the_ends(tmp_path):
