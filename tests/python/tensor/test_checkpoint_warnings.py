@@ -77,6 +77,14 @@ def test_tensors_outside_the_checkpoint_are_silent():
     assert result.grad.tolist() == [[1, 1]] * 8 and branches[0].grad.tolist() == [[1] * 6] * 8 and st.allclose(2 * argument.grad, x.grad)
 
 
+def test_parameters_that_a_checkpoint_initialized_are_silent():
+    model, x = network(nn.LazyLinear(6))
+    checkpoint(model, x)
+    model[1].weight.register_hook(lambda gradient: None)
+    found, expected = (st.autograd.grad(y.sum(), model[1].weight)[0] for y in (checkpoint(model, x), model(x)))
+    assert st.allclose(found, expected)
+
+
 @pytest.mark.parametrize("dtype", [st.float32, st.bfloat16])
 @pytest.mark.parametrize("layer", [nn.Dropout, lambda: nn.BatchNorm1d(6)])
 def test_eval_between_the_calls(layer, dtype):
@@ -87,6 +95,23 @@ def test_eval_between_the_calls(layer, dtype):
     with pytest.warns(CheckpointWarning, match="other numbers"):
         checked.backward(retain_graph=True)
     unchecked.backward()
+
+
+@pytest.mark.parametrize("dtype, outlier", [(st.float32, -1e9), (st.bfloat16, 1000)])
+def test_large_elements_do_not_hide_a_change(dtype, outlier):
+    dropout, x = nn.Dropout(), st.ones(8, 8, dtype=dtype, requires_grad=True)
+    loss = checkpoint(lambda x: dropout(x).masked_fill(st.arange(8) > 1, outlier), x).sum()
+    dropout.eval()
+    with pytest.warns(CheckpointWarning, match="other numbers"):
+        loss.backward()
+
+
+def test_rounding_is_silent_also_where_terms_cancel():
+    x, error = st.tensor([0.0, 1.0, 2.0, float("inf")], requires_grad=True), st.zeros(())
+    loss = checkpoint(lambda x: x + error, x).sum()
+    error += 2e-7
+    loss.backward()
+    assert x.grad.tolist() == [1] * 4
 
 
 def test_other_changes_between_the_calls():

@@ -10,7 +10,7 @@ import weakref
 
 from .._core.exports import set_module
 from .ops import Tensor
-from .recomputation import note_hook, warn_of_inner_tensor
+from .recomputation import is_inner_tensor, note_hook, warn_of_inner_tensor
 
 
 _Table = typing.OrderedDict[int, typing.Callable[..., typing.Any]]  # unlike a plain dict, it can be weakly referenced
@@ -99,7 +99,7 @@ def hooks_of(x: Tensor, method: str) -> Hooks:
     """Return the hooks of a tensor. Raises RuntimeError, which names the method, if it does not require a gradient."""
     if not x.requires_grad:
         raise RuntimeError(f"{method}: the tensor does not require a gradient; call requires_grad_() first")
-    if x._is_checkpointed:
+    if is_inner_tensor(x):
         warn_of_inner_tensor(method)
 
     hooks = typing.cast(Hooks, x._hooks(Hooks))

@@ -65,6 +65,11 @@ def note_mode_change() -> None:
     mode_changes += 1
 
 
+def is_inner_tensor(x: Tensor) -> bool:
+    """Return whether gradients bypass `x`. A lazy module creates its parameters in a first call, but later calls do reach them."""
+    return x._is_checkpointed and not x._is_parameter
+
+
 def warn_of_inner_tensor(method: str) -> None:
     """Warn that a tensor of a checkpoint's first call does not get the gradient that `method` asks for."""
     warn_caller(f"{method}: the tensor was computed inside checkpoint, so it gets no gradient through the checkpoint's result; "

@@ -24,7 +24,7 @@ from .._core.grad_mode import enable_grad, is_grad_enabled
 from .._tensor import recomputation, replay
 from .._tensor.backward import SavedTensor, joined
 from .._tensor.random import get_rng_state, set_rng_state
-from .._tensor.recomputation import CheckpointWarning, Run, observe_run, warn_of_inner_tensor
+from .._tensor.recomputation import CheckpointWarning, Run, is_inner_tensor, observe_run, warn_of_inner_tensor
 from .._tensor.tensor import Tensor
 from ..nn.module import Module
 
@@ -33,6 +33,7 @@ __all__ = ["CheckpointWarning", "checkpoint", "checkpoint_sequential"]
 _Contexts = tuple[typing.ContextManager[typing.Any], typing.ContextManager[typing.Any]]
 
 _SAMPLE_SIZE = 1024  # about how many elements of each result the two calls compare
+_SCALE_QUANTILE = 0.9  # which of their distinct magnitudes sets the absolute tolerance
 
 
 def _map_tensors(change: typing.Callable[[Tensor], typing.Any], tree: typing.Any) -> typing.Any:
@@ -76,8 +77,12 @@ def _is_same(first: Tensor, second: Tensor) -> bool:
         return False
     if first.equal(second):
         return True
-    scale = float(first.abs().nan_to_num(0, 0).max())
-    return bool(first.isclose(second, 0, scale * finfo(first.dtype).eps**(2 / 3), equal_nan=True).all())
+
+    # The maximum would be no measure of the rounding errors: it may be an outlier, or a mask such as -1e9.
+    magnitudes = sorted(set(first.abs().nan_to_num(0, 0).tolist()))
+    scale = magnitudes[int(_SCALE_QUANTILE * (len(magnitudes) - 1))]
+    tolerance = finfo(first.dtype).eps**(2 / 3)
+    return bool(first.isclose(second, tolerance, scale * tolerance, equal_nan=True).all())
 
 
 class _Options(typing.NamedTuple):
@@ -122,7 +127,7 @@ class _Segment:
         if self.options.determinism_check != "none" and run.is_repeatable:
             self.samples = [_sample(each) for each in outputs]
         for x, hooks in run.hooked:
-            if x._is_checkpointed:
+            if is_inner_tensor(x):
                 hooks.is_cut_off = True
                 self.hooked.append(weakref.ref(x))
 
