@@ -211,13 +211,15 @@ typedef struct progress {
     size_t done; /* elements that it had finished when it gave up, in visiting order */
 } progress;
 
-/* Charges `candidates` that were found after `done` elements. A kernel never gives up on a rest that is too short for a bound. */
+int st_cpu_may_hand_over(size_t length, size_t hi, size_t done) { return done == 0 || (length - done) / 2 >= hi + LEAST_BLOCK; }
+
+/* Charges `candidates` that were found after `done` elements. */
 static inline int gives_up(progress *watch, const st_cpu_row *row, size_t hi, size_t done, size_t candidates) {
     if (candidates <= watch->budget) {
         watch->budget -= candidates;
         return 0;
     }
-    watch->has_given_up = done == 0 || (row->length - done) / 2 >= hi + LEAST_BLOCK;
+    watch->has_given_up = st_cpu_may_hand_over(row->length, hi, done);
     watch->done = done;
     return watch->has_given_up;
 }

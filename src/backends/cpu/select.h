@@ -102,6 +102,9 @@ size_t st_cpu_picks(size_t length, size_t lo, size_t hi);
  */
 size_t st_cpu_budget(st_cpu_family family, size_t size, size_t length, size_t hi);
 
+/* Whether a kernel whose budget runs out after `done` elements hands over. It does not if the rest is too short for a bound. */
+int st_cpu_may_hand_over(size_t length, size_t hi, size_t done);
+
 /* The shape that takes over from a family that gives up. */
 st_cpu_shape st_cpu_successor(size_t length);
 

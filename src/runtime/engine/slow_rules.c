@@ -8,8 +8,13 @@
 #include "engine/tuned_results.h"
 #include "plan/fallback.h"
 
-/* Higher than ST_MUCH_SLOWER, since the cost model can overestimate a harmless statement by a factor of 3.5. */
-static const double min_slowdown = 4;
+/*
+ * Higher than ST_MUCH_SLOWER, since the cost model can overestimate a harmless statement by a factor of 3.5. It also assumes that the
+ * default gains fully from a CPU's threads, which it does not on a busy machine (bench/tuning/slow_rule_warning.py --threads 2).
+ */
+static double min_slowdown(const st_target *target) {
+    return target->caps.backend == ST_BACKEND_CPU && target->request.threads > 1 ? 5 : 4;
+}
 
 static _Atomic int32_t *state_of(const st_context *context) { return &((st_context *)(uintptr_t)context)->slow_rule; }
 
@@ -21,7 +26,7 @@ static int is_suspect(const st_context *context, const st_target *target, const 
 
     st_fallback_choice(device, &target->caps, &target->request, &fallback);
     st_choice_normalise(&device->backend, &target->request, &target->caps, &fallback, NULL);
-    return plan->predicted_ns >= min_slowdown * st_predict(device, &target->caps, &target->request, &fallback);
+    return plan->predicted_ns >= min_slowdown(target) * st_predict(device, &target->caps, &target->request, &fallback);
 }
 
 /* Whether hard statements alone make the plan slow; `note` then has the explanation's text. Not inlined, as a decision is large. */
@@ -31,7 +36,7 @@ __attribute__((noinline)) static int blames_hard_statement(const st_context *con
     if (st_target_decision(context, target, &plan, &decision) != ST_OK) return 0;
 
     st_slowed_text(&decision, note);
-    return fmin(decision.slowed, decision.hard_factor) >= min_slowdown;
+    return fmin(decision.slowed, decision.hard_factor) >= min_slowdown(target);
 }
 
 void st_slow_rule_note(const st_context *context, const st_target *target, const st_plan *plan) {

@@ -113,6 +113,23 @@ static void the_warning_begins_at_a_factor_of_four(void **state) {
     assert_true(below > 0 && above > 0);
 }
 
+/* bench/tuning/slow_rule_warning.py measures such calls. */
+static void the_estimate_follows_what_the_kernels_do(void **state) {
+    (void)state;
+    st_rank_request request;
+    st_plan plan;
+    open_context("u2: 1");
+    st_rank_request_init(&request, ST_TOPK, 1, 1 << 18, 2048); /* a top-k's split counts nothing */
+    request.dtype = ST_F64;
+    assert_int_equal(st_plan_request(context, &request, "cpu", NULL, &plan), ST_OK);
+    assert_int_equal(warning_count, 0);
+
+    open_context("mk: shared; mkd: heap; ctile: 512");
+    st_rank_request_init(&request, ST_MIDK, 8, 32768, 256); /* too little of a row is left for the heap to hand over */
+    assert_int_equal(st_plan_request(context, &request, "cpu", NULL, &plan), ST_OK);
+    assert_int_equal(warning_count, 1);
+}
+
 static void a_slow_soft_rule_never_warns(void **state) {
     (void)state;
     int is_blamed = 0;
@@ -137,6 +154,7 @@ int main(void) {
         cmocka_unit_test_teardown(a_slow_statement_wins_and_warns_once, close_context),
         cmocka_unit_test_teardown(only_a_plan_for_a_call_warns, close_context),
         cmocka_unit_test_teardown(the_warning_begins_at_a_factor_of_four, close_context),
+        cmocka_unit_test_teardown(the_estimate_follows_what_the_kernels_do, close_context),
         cmocka_unit_test_teardown(a_slow_soft_rule_never_warns, close_context),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
