@@ -21,6 +21,15 @@ EXPLAIN = r"""
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "engine/context_state.h"
+/* Passes on what other machines recommend for the request, as the thread that reads Redis does. */
+static void recommend(st_context *context, const st_rank_request *request, int mk) {
+    st_plan plan;
+    st_plan_with_choice(context, request, "cpu", &(st_choice){.mk = mk, .mkd = 4 * (mk == 2), .tile = 64, .ctile = 16384}, &plan);
+    const st_bucket bucket = st_bucket_of(&plan.request, "", 0);
+    const st_shared_wish hint = {0, bucket.kind, bucket.bytes, bucket.threads, bucket.rows, bucket.cols, bucket.kept, plan.choice, 0.04};
+    st_wish_board_put(st_learner_wishes(context->learner), &context->resources.host, &hint, 1);
+}
 int main(int argc, char **argv) { /* cpu|gpu KIND DTYPE COLS K THREADS HEURISTICS */
     static char text[16384];
     const st_context_options options = {.struct_size = sizeof options, .threads = atoi(argv[6]), .heuristics = atoi(argv[7])};
@@ -33,6 +42,7 @@ int main(int argc, char **argv) { /* cpu|gpu KIND DTYPE COLS K THREADS HEURISTIC
     request.dtype = st_dtype_from_name(argv[3]);
     if (getenv("UNSORTED") != NULL) request.order = ST_UNSORTED;
     if (st_context_create(&options, &context) != ST_OK) return 1;
+    if (getenv("RECOMMENDED_MK") != NULL) recommend(context, &request, atoi(getenv("RECOMMENDED_MK")));
     if (st_plan_explain(context, &request, is_gpu ? NULL : "cpu", is_gpu ? &caps : NULL, 1, text, sizeof text, &length) != ST_OK) return 1;
     st_context_destroy(context);
     return puts(text) < 0;
@@ -101,6 +111,16 @@ def test_an_entry_that_names_its_backend(explain):
         assert mk != 3 or table["score"] == pytest.approx(0.25 + 0.1)  # its gain and the table weight
     for other in (("cpu", "topk", "f64"), ("cpu", "bottomk", "f32"), ("gpu", "bottomk", "f64")):
         assert explain(*other, 500, 10)[1] is None
+
+
+def test_a_hint_from_other_machines_replaces_the_table_only_if_the_planner_follows_it(explain):
+    request = ("cpu", "bottomk", "f32", 2000, 10)
+    followed, _ = explain(*request, ST_SELF_REWRITE="1", RECOMMENDED_MK="2")
+    assert (followed["source"], followed["choice"]["tile"]) == ("softlogic", 64)
+
+    too_slow, table = explain(*request, ST_SELF_REWRITE="1", RECOMMENDED_MK="0")
+    assert (too_slow["source"], too_slow["choice"]["mk"]) == ("table", 3) and table is not None
+    assert "other machines" in too_slow["notes"][0]
 
 
 def test_a_header_leaves_out_entries_of_unsorted_calls(tmp_path):

@@ -492,8 +492,9 @@ static st_status agree(struct scene *scene, st_agreement *agreed, st_decision *d
     return ST_OK;
 }
 
-st_status st_consensus(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,
-                       const st_sources *sources, st_agreement *agreed, st_decision *decision) {
+/* Sets *hides_table if a hint from other machines has taken the place of a built-in entry, and then has not become the plan. */
+static st_status hear_sources(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,
+                              const st_sources *sources, st_agreement *agreed, st_decision *decision, int *hides_table) {
     st_choice fallback;
     st_table_result found;
     st_table_entry built_in;
@@ -508,9 +509,9 @@ st_status st_consensus(const st_registered *device, const st_device_caps *caps, 
     const int has_better = found.measured != NULL || learned.program != NULL;
     const st_shared_wish shared = has_better ? (st_shared_wish){.weight = 0} : st_hear_others(device, caps, resolved, sources);
     if (shared.weight > 0) found.hint = NULL; /* it is of another device */
-    if (found.measured == NULL && shared.weight <= 0 && sources->table->has_built_in &&
-        st_built_in_find(resolved, device->info.backend, caps, &built_in))
-        found.measured = &built_in;
+    const int has_built_in =
+        found.measured == NULL && sources->table->has_built_in && st_built_in_find(resolved, device->info.backend, caps, &built_in);
+    if (has_built_in && shared.weight <= 0) found.measured = &built_in;
     for (int32_t i = 0; i < sources->rules->count; i++)
         if (sources->rules->texts[i].kinds >> resolved->kind & 1) texts[text_count++] = &sources->rules->texts[i];
     const int alone = text_count == 0 && found.measured == NULL && found.hint == NULL && shared.weight <= 0;
@@ -552,5 +553,22 @@ st_status st_consensus(const st_registered *device, const st_device_caps *caps, 
     if (decision != NULL) decision->hard_fields = scene->hard_fields;
     st_rule_memory_give(sources->rules, sources->host, scene, bytes);
     st_hear_end(sources, &learned);
+    *hides_table = has_built_in && shared.weight > 0 && !st_choice_same(&agreed->choice, &shared.choice);
     return status;
+}
+
+st_status st_consensus(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,
+                       const st_sources *sources, st_agreement *agreed, st_decision *decision) {
+    int hides_table = 0;
+    const st_status status = hear_sources(device, caps, resolved, sources, agreed, decision, &hides_table);
+    if (status != ST_OK || !hides_table) return status;
+
+    st_sources without_hints = *sources;
+    without_hints.wishes = NULL;
+    if (decision != NULL) {
+        memset(decision, 0, sizeof *decision);
+        decision->slowed = 1;
+    }
+    st_note(decision, "the plan that other machines recommend scores too low, so the built-in table applies");
+    return hear_sources(device, caps, resolved, &without_hints, agreed, decision, &hides_table);
 }

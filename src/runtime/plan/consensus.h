@@ -13,7 +13,7 @@
  * mkd together, while that raises its score. So soft rules cost at most a factor of e to the sum of their weights' sizes, as far as
  * the model can tell, and a measurement outweighs a guess.
  *
- * If the installed table has no measurement and other machines recommend nothing, C comes from the built-in table (choose.h).
+ * If the installed table has no measurement, C comes from the built-in table (choose.h), unless a hint from other machines wins without it.
  *
  * Where the table has nothing that was measured on this very device, the entry it has from elsewhere is heard with the soft rules:
  * wishes for the fields that it gives, of ST_HINT_WEIGHT in all. What other machines with this very device found (peer_hints.h) takes
