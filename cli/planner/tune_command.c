@@ -233,15 +233,8 @@ typedef struct summary {
 } summary;
 
 static void summarise(const survey_run *run, summary *found) {
-    st_survey_finding finding;
-    double sum = 0;
     st_survey_counts(run->survey, &found->cells, &found->coarse);
-    for (int64_t i = 0; i < found->cells; i++) {
-        if (st_survey_at(run->survey, i, &finding) == ST_OK) {
-            found->changed += finding.gain > 0;
-            sum += finding.gain;
-        }
-    }
+    const double sum = st_tune_sum_gains(run->context, run->survey, run->chosen->device, &found->changed);
     found->gain = found->cells > 0 ? sum / (double)found->cells : 0;
     found->seconds = seconds(run);
 }

@@ -43,12 +43,52 @@ int st_tune_gains_blame_rules(const st_tune_gains *gains) {
     return 0;
 }
 
-int st_tune_is_overruled(st_context *by_table, st_context *by_all, const st_survey_cell *cell, const char *device) {
+static st_rank_request request_of(const st_survey_cell *cell) {
     st_rank_request request;
-    st_plan tabled, planned;
     st_rank_request_init(&request, cell->kind, cell->rows, cell->cols, cell->k);
     request.dtype = cell->dtype;
     request.threads = cell->threads;
+    return request;
+}
+
+/* ln(the default's time / the winner's). A winner that is kept for its own shape alone has a stored gain of 0, and the default as a rival.
+ */
+static double measured_gain(st_context *tuned, st_context *by_default, const st_survey_finding *finding, const char *device) {
+    const st_rank_request request = request_of(&finding->cell);
+    st_plan winner, plan;
+    if (finding->gain > 0 || by_default == NULL) return finding->gain;
+    if (st_plan_with_choice(tuned, &request, device, &finding->choice, &winner) != ST_OK) return 0;
+    if (st_plan_request(by_default, &request, NULL, &winner.caps, &plan) != ST_OK) return 0;
+
+    for (const st_survey_rival *rival = finding->rivals; rival < finding->rivals + finding->rival_count; rival++)
+        if (rival->behind > 0 && memcmp(&rival->choice, &plan.choice, sizeof plan.choice) == 0) return rival->behind;
+    return 0;
+}
+
+double st_tune_sum_gains(st_context *tuned, const st_survey *survey, const char *device, int64_t *changed) {
+    const st_context_options bare = {.struct_size = sizeof bare,
+                                     .threads = st_context_threads(tuned),
+                                     .heuristics = ST_HEURISTICS_NONE,
+                                     .wgpu_library = "none",
+                                     .cuda_library = "none",
+                                     .hip_library = "none"};
+    st_context *by_default = NULL;
+    (void)st_context_create(&bare, &by_default); /* without memory for it, only the stored gains count */
+
+    double sum = 0;
+    st_survey_finding finding = {.struct_size = sizeof finding};
+    for (int64_t i = 0; st_survey_at(survey, i, &finding) == ST_OK; i++) {
+        const double gain = measured_gain(tuned, by_default, &finding, device);
+        *changed += gain > 0;
+        sum += gain;
+    }
+    st_context_destroy(by_default);
+    return sum;
+}
+
+int st_tune_is_overruled(st_context *by_table, st_context *by_all, const st_survey_cell *cell, const char *device) {
+    const st_rank_request request = request_of(cell);
+    st_plan tabled, planned;
     return st_plan_request(by_table, &request, device, NULL, &tabled) == ST_OK &&
            st_plan_request(by_all, &request, device, NULL, &planned) == ST_OK &&
            (strcmp(tabled.kernel, planned.kernel) != 0 || tabled.predicted_ns != planned.predicted_ns);

@@ -32,6 +32,9 @@ int st_tune_gains_blame_rules(const st_tune_gains *gains);
  */
 int st_tune_is_overruled(st_context *by_table, st_context *by_all, const st_survey_cell *cell, const char *device);
 
+/* Returns the sum of ln(the default's time / the winner's) over a survey, and adds the number of winners other than it to *changed. */
+double st_tune_sum_gains(st_context *tuned, const st_survey *survey, const char *device, int64_t *changed);
+
 /* Prints the rejections and the table. `cells` is the number of cells that were tuned. */
 int st_tune_gains_print(const st_tune_gains *gains, int64_t cells);
 

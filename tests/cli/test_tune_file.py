@@ -29,7 +29,9 @@ def test_a_slow_rule_shows_as_a_gain(home, patience=1):
     assert 1 < gain["low"] <= gain["speedup"] <= gain["high"]
     assert gain["speedup"] == pytest.approx(gain["before"]["ns"] / gain["after"]["ns"])
     entry = json.loads((home / "tuner.json").read_text())[0]
-    assert said["gain"] == pytest.approx(np.exp(entry["gain"]), rel=1e-3) and said["gain"] < gain["speedup"]  # relative to the fallback
+    is_for_own_shape = said["changed"] == 1 and entry["gain"] == 0
+    assert said["gain"] > 1 if is_for_own_shape else said["gain"] == pytest.approx(np.exp(entry["gain"]), rel=1e-3)
+    assert said["gain"] < gain["speedup"]  # relative to the fallback
     assert not (home / "tuner.json.state").exists()
     text = run("tune", "data.npy", "-k", 8, check=0, env=SLOW).out
     assert "rules select a slower plan" in text and "applies to all data of this shape" in text

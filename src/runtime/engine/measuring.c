@@ -2,6 +2,7 @@
 /* measuring.c - one cell of a survey: its data, its candidates, their answers compared, and the race between them. */
 #include "engine/measuring.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,6 +18,7 @@
 #include "engine/verification.h"
 #include "rank/reference.h"
 #include "rank/request.h"
+#include "tuner/tuner_survey.h"
 
 /* Rows that differ from each other, and at least so many elements of them: what follows repeats these. */
 enum { DISTINCT_ROWS = 64, DISTINCT_ELEMENTS = 1 << 20 };
@@ -465,6 +467,27 @@ static st_status defend_current(const struct contest *contest, const st_race_sta
     return ST_OK;
 }
 
+/*
+ * A winner that is kept for its own shape alone has a stored gain of 0. Reports find its real gain with the fallback among its rivals, so
+ * that is always listed, and with the gain that confirmed the winner if there is one.
+ */
+static void add_rivals(const struct contest *contest, const st_race_standing *standings, int32_t winner, st_survey_finding *found) {
+    const st_tuner *tuner = contest->tuner;
+    const int is_for_own_shape = winner != 0 && found->gain == 0;
+    for (int32_t i = is_for_own_shape; i < contest->count; i++)
+        if (i != winner && was_timed(&standings[i])) add_rival(found, &contest->plans[i].choice, standings[i].log_ns - standings[winner].log_ns);
+    if (!is_for_own_shape) return;
+
+    double gain = standings[0].log_ns - standings[winner].log_ns;
+    for (size_t i = 0; i < tuner->confirmed_count; i++) {
+        const st_tuner_gain *known = &tuner->confirmed[i];
+        if (known->verdict == ST_GAIN_FASTER && st_cell_same(&known->cell, &found->cell) && st_choice_same(&known->after, &found->choice))
+            gain = log(known->speedup);
+    }
+    if (found->rival_count == ST_SURVEY_RIVALS) found->rival_count--;
+    add_rival(found, &contest->plans[0].choice, gain);
+}
+
 /* The finding is that of the first plan to be confirmed, or else the fallback's, unless the plan in use is faster. A stop leaves none. */
 static st_status fill_finding(const struct contest *contest, const st_race_result *result, const st_race_standing *standings,
                               st_survey_finding *finding, int32_t *stopped) {
@@ -490,8 +513,7 @@ static st_status fill_finding(const struct contest *contest, const st_race_resul
     }
     const st_status status = defend_current(contest, standings, of_current, &winner, &found, stopped);
     if (status != ST_OK || *stopped) return status;
-    for (int32_t i = 0; i < contest->count; i++)
-        if (i != winner && was_timed(&standings[i])) add_rival(&found, &contest->plans[i].choice, standings[i].log_ns - standings[winner].log_ns);
+    add_rivals(contest, standings, winner, &found);
     *finding = found;
     return ST_OK;
 }

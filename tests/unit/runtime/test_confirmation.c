@@ -175,6 +175,18 @@ static void a_winner_that_is_slow_at_a_nearby_shape_keeps_its_own(void **state) 
     assert_rejected(here, st_probe_data_name(ST_PROBE_CONSTANT));
 }
 
+/* Reports take the gain from there. */
+static void a_winner_for_its_own_shape_has_the_confirmed_gain_with_its_rivals(void **state) {
+    machine *here = *state;
+    here->weak_cols = 2828;
+    here->second = "/"; /* all other plans beat the default, and would fill the list */
+    const st_survey_finding finding = measure(here);
+    const st_survey_rival *last = &finding.rivals[finding.rival_count - 1];
+    assert_true(finding.gain == 0 && finding.rival_count == ST_SURVEY_RIVALS);
+    assert_memory_equal(&last->choice, &here->fallback.choice, sizeof last->choice);
+    assert_true(fabs(last->behind - log(2)) < 1e-9);
+}
+
 /* This is what st_tune passes on as warnings. */
 static void a_tuner_can_report_only_plans_that_are_slow_at_their_own_shape(void **state) {
     machine *here = *state;
@@ -334,6 +346,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(interruptions_reject_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_winner_that_is_slow_on_any_kind_of_data_is_rejected, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_winner_that_is_slow_at_a_nearby_shape_keeps_its_own, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_winner_for_its_own_shape_has_the_confirmed_gain_with_its_rivals, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_tuner_can_report_only_plans_that_are_slow_at_their_own_shape, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_lucky_winner_is_rejected, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_tiny_gain_is_rejected, set_up, tear_down),

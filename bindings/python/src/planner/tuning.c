@@ -3,6 +3,7 @@
 #include "planner/tuning.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,6 +20,8 @@ typedef struct survey {
     st_survey *survey;
     st_survey_device found;
     st_tuner *tuner;
+    st_context *by_default; /* without rules, tables and drivers; NULL until the gains are first counted */
+    char device[32];        /* the id that was asked for */
     Py_buffer data;  /* what the tuner measures on; obj is NULL if it generates its own */
     Py_buffer lengths; /* likewise */
     int is_busy;     /* one thread measures */
@@ -33,6 +36,7 @@ static void survey_dealloc(PyObject *self) {
     PyTypeObject *type = Py_TYPE(self);
     survey *made = (survey *)self;
     st_tuner_destroy(made->tuner);
+    st_context_destroy(made->by_default);
     st_survey_destroy(made->survey);
     Py_XDECREF(made->rejected);
     Py_XDECREF(made->untried);
@@ -193,6 +197,7 @@ static PyObject *survey_new(PyTypeObject *type, PyObject *arguments, PyObject *w
     if (made->context != NULL) {
         const st_context *engine = st_py_context_engine(made->context);
         made->found.struct_size = sizeof made->found;
+        snprintf(made->device, sizeof made->device, "%s", id != NULL ? id : "auto");
         st_status status = st_survey_device_of(engine, id, &made->found);
         if (options.thread_count == 0) { /* on a device those of a call do not matter; 0 says so */
             const int32_t all = st_context_threads(engine), is_cpu = strcmp(made->found.backend, "cpu") == 0;
@@ -254,6 +259,32 @@ static PyObject *survey_step(PyObject *self, PyObject *arguments) {
     Py_RETURN_NONE;
 }
 
+static st_rank_request request_of(const survey *made, const st_survey_cell *cell) {
+    st_rank_request request;
+    st_rank_request_init(&request, cell->kind, cell->rows, cell->cols, cell->k);
+    request.dtype = cell->dtype;
+    request.threads = cell->threads;
+    request.order = made->is_sorted ? ST_SORTED : ST_UNSORTED;
+    return request;
+}
+
+/* A winner that is kept for its own shape alone has a stored gain of 0. Its real gain is the distance of the default, one of its rivals. */
+static double measured_gain(survey *made, const st_survey_finding *finding) {
+    st_context *engine = st_py_context_engine(made->context);
+    const st_context_options bare = {.struct_size = sizeof bare, .threads = st_context_threads(engine), .heuristics = ST_HEURISTICS_NONE,
+                                     .wgpu_library = "none", .cuda_library = "none", .hip_library = "none"};
+    const st_rank_request request = request_of(made, &finding->cell);
+    st_plan winner, plan;
+    if (finding->gain > 0) return finding->gain;
+    if (made->by_default == NULL && st_context_create_with_parser(&bare, NULL, &made->by_default) != ST_OK) return 0;
+    if (st_plan_with_choice(engine, &request, made->device, &finding->choice, &winner) != ST_OK) return 0;
+    if (st_plan_request(made->by_default, &request, NULL, &winner.caps, &plan) != ST_OK) return 0;
+
+    for (int32_t i = 0; i < finding->rival_count; i++)
+        if (memcmp(&finding->rivals[i].choice, &plan.choice, sizeof plan.choice) == 0) return fmax(finding->rivals[i].behind, 0);
+    return 0;
+}
+
 static PyObject *survey_counts(PyObject *self, PyObject *unused) {
     survey *made = (survey *)self;
     int64_t recorded, coarse, changed = 0;
@@ -263,8 +294,9 @@ static PyObject *survey_counts(PyObject *self, PyObject *unused) {
     for (int64_t i = 0; i < recorded; i++) {
         st_survey_finding finding = {.struct_size = sizeof finding};
         if (st_survey_at(made->survey, i, &finding) != ST_OK) continue;
-        changed += finding.gain > 0;
-        gain += finding.gain / (double)recorded;
+        const double measured = measured_gain(made, &finding);
+        changed += measured > 0;
+        gain += measured / (double)recorded;
     }
     return Py_BuildValue("{s:L,s:L,s:L,s:L,s:d}", "cells", (long long)recorded, "coarse", (long long)coarse, "changed", (long long)changed,
                          "wrong", (long long)st_tuner_wrong(made->tuner), "gain", exp(gain));
@@ -372,11 +404,7 @@ static PyObject *survey_overridden(PyObject *self, PyObject *device) {
     st_context *engine = st_py_context_engine(context);
     PyObject *plans = PyList_New(0);
     for (int64_t i = 0; plans != NULL && st_survey_at(made->survey, i, &finding) == ST_OK; i++) {
-        st_rank_request request;
-        st_rank_request_init(&request, finding.cell.kind, finding.cell.rows, finding.cell.cols, finding.cell.k);
-        request.dtype = finding.cell.dtype;
-        request.threads = finding.cell.threads;
-        request.order = made->is_sorted ? ST_SORTED : ST_UNSORTED;
+        const st_rank_request request = request_of(made, &finding.cell);
         if (finding.n == 0 || !is_overridden(engine, &request, &place, &finding.choice)) continue;
         PyObject *plan = st_py_plan_dict(state, engine, &request, &place);
         if (st_py_append(plans, plan) < 0) Py_CLEAR(plans);
