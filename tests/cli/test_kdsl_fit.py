@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """kdsl fit on synthetic findings, so that nothing depends on timing."""
+import functools
 import itertools
+import json
 import math
 import random
 import struct
@@ -32,8 +34,13 @@ def bits(number):
     return struct.unpack("<Q", struct.pack("<d", number))[0]
 
 
-def finding(rows, cols, k, noise):
-    fallback = answer("plan", "--kind", "topk", "--rows", rows, "--cols", cols, "-k", k, "--threads", 1, "--device", "cpu")["choice"]
+@functools.cache
+def default_choice(rows, cols, k):
+    return answer("plan", "--kind", "topk", "--rows", rows, "--cols", cols, "-k", k, "--threads", 1, "--device", "cpu")["choice"]
+
+
+def finding(rows, cols, k, noise, like_cols=None):
+    fallback = default_choice(rows, like_cols or cols, k)
     times = {tuple({**fallback, **fields}.values()): true_log_time(name, k) + noise.gauss(0, 0.005) for name, fields in FAMILIES.items()}
     default = tuple(fallback.values())
     times.setdefault(default, 0.0)
@@ -70,6 +77,17 @@ def test_weights_are_learned(findings):
     assert fit(findings, RULES) == found
     again = fit(findings, found["program"])
     assert (again["improved"], again["program"], again["before"]) == (False, found["program"], found["after"])
+
+
+@pytest.mark.parametrize("wide_rule", ["", "soft(mk, warp, 0.1, 1)\n"])
+@pytest.mark.parametrize("others", [8, 1200])
+def test_results_that_a_rule_does_not_touch_do_not_hide_its_gain(findings, tmp_path, others, wide_rule):
+    noise, path = random.Random(0), tmp_path / "state"
+    cells = [finding(2, 5000 + 10 * i, 100, noise, 5000) for i in range(4)] + [finding(1, 5000 + i, 8, noise, 5000) for i in range(others)]
+    path.write_text(findings.read_text().splitlines(keepends=True)[0] + "".join(map(line, [*cells, f"end {len(cells)}"])))
+
+    found = fit(path, "soft(mk, radix, -2, r == 2)\n" + wide_rule)
+    assert found["improved"] and found["rules"][0]["after"] > 0 and found["after"]["regret"] < found["before"]["regret"]
 
 
 def test_an_unmeasured_plan_is_charged_the_worst_time(findings):
@@ -133,3 +151,17 @@ def test_errors(findings, tmp_path):
     assert "has no tuning results" in refusal(findings.with_suffix(""))
     assert "SPIRAL_HEUR_MODE" in refusal(findings, env={"SPIRAL_HEUR_MODE": "prob"})
     assert "standard input:1:6: " in run("kdsl", "fit", "-", "--findings", findings, input="soft(mj, 1, 1, 1)", check=1).err
+
+
+@pytest.mark.parametrize("k, changed", [(100, 1), (8, 0)])
+def test_tune_counts_a_winner_that_is_kept_for_its_own_shape(tmp_path, k, changed):
+    """Such a result has a stored gain of 0. Here it replaces the real one of a finished run, which --resume then reports."""
+    arguments = ("tune", "--shapes", "1x5000", "-k", k, "--kinds", "topk", "--dtypes", "f32", "--threads", 1, "--out", tmp_path / "t.json")
+    run(*arguments, check=0)
+    state, words = tmp_path / "t.json.state", finding(1, 5000, k, random.Random(0)).split()
+    words[9 + len(default_choice(1, 5000, k))] = "0"
+    state.write_text(state.read_text().splitlines(keepends=True)[0] + line(" ".join(words)) + line("end 1"))
+
+    said = answer(*arguments, "--resume")
+    assert (said["changed"], said["gain"]) == (changed, pytest.approx(1 / 0.6 if changed else 1, rel=0.02))
+    assert all(entry["gain"] == 0 for entry in json.loads((tmp_path / "t.json").read_text()))

@@ -134,17 +134,6 @@ static int is_allowed(const st_fit_examples *examples, const st_fit_example *exa
     return make_plan(examples, example, &examples->program->book, &choice, &forced) == ST_OK && behavior_of(&forced) == behavior;
 }
 
-/* Marks the rules that exactly one of two options satisfies. Their lists are sorted. */
-static void mark_differences(st_fit_examples *examples, const st_fit_option *a, const st_fit_option *b) {
-    for (size_t i = 0, j = 0; i < a->count || j < b->count;) {
-        const int32_t left = i < a->count ? examples->satisfied[a->first + i] : INT32_MAX;
-        const int32_t right = j < b->count ? examples->satisfied[b->first + j] : INT32_MAX;
-        if (left != right) examples->is_distinguished[left < right ? left : right] = 1;
-        i += left <= right;
-        j += right <= left;
-    }
-}
-
 static st_status add_option(st_fit_examples *examples, st_fit_example *example, const struct folded *folded, const st_plan *plan,
                             double log_regret, int32_t is_measured) {
     const uint64_t behavior = behavior_of(plan);
@@ -156,14 +145,60 @@ static st_status add_option(st_fit_examples *examples, st_fit_example *example, 
                               .is_measured = is_measured,
                               .is_allowed = is_allowed(examples, example, &folded->handwritten, plan, behavior),
                               .first = examples->satisfied_count};
-    if (example->is_held_out || !option->is_allowed) return ST_OK;
+    if (!option->is_allowed) return ST_OK;
     for (int32_t i = 0; i < folded->learned.rule_count; i++)
         if (st_rule_satisfied(&folded->learned, &folded->learned.rules[i], &plan->choice))
             option->fixed_score += folded->learned.rules[i].weight;
-    const st_status status = apply_handwritten(examples, &folded->handwritten, &plan->choice, option);
-    for (const st_fit_option *other = example->options; other < option && status == ST_OK; other++)
-        if (other->is_allowed) mark_differences(examples, other, option);
-    return status;
+    return apply_handwritten(examples, &folded->handwritten, &plan->choice, option);
+}
+
+/* ---- the rules that distinguish an example ---- */
+
+typedef void (*rule_visitor)(void *user, int32_t rule);
+
+/* Visits each such rule once. Only allowed options list rules. */
+static void visit_distinguishing(st_fit_examples *examples, const st_fit_example *example, rule_visitor visit, void *user) {
+    const st_fit_option *end = example->options + example->count;
+    int32_t allowed = 0;
+    for (const st_fit_option *option = example->options; option < end; option++) {
+        allowed += option->is_allowed;
+        for (size_t i = 0; i < option->count; i++) examples->tallies[examples->satisfied[option->first + i]]++;
+    }
+
+    for (const st_fit_option *option = example->options; option < end; option++)
+        for (size_t i = 0; i < option->count; i++) {
+            const int32_t rule = examples->satisfied[option->first + i];
+            if (examples->tallies[rule] > 0 && examples->tallies[rule] < allowed) visit(user, rule);
+            examples->tallies[rule] = 0;
+        }
+}
+
+static void count_rule(void *counts, int32_t rule) { ((int32_t *)counts)[rule]++; }
+
+static void count_distinguished(st_fit_examples *examples) {
+    memset(examples->distinguished, 0, (size_t)examples->program->count * sizeof *examples->distinguished);
+    for (const st_fit_example *example = examples->items; example < examples->items + examples->count; example++)
+        if (!example->is_held_out) visit_distinguishing(examples, example, count_rule, examples->distinguished);
+}
+
+struct weighted_search {
+    const float *weights;
+    int is_found;
+};
+
+static void note_weighted(void *user, int32_t rule) {
+    struct weighted_search *search = user;
+    search->is_found |= search->weights[rule] != 0;
+}
+
+double st_fit_examples_share(st_fit_examples *examples, const float *weights) {
+    int64_t count = 0;
+    for (const st_fit_example *example = examples->items; example < examples->items + examples->count; example++) {
+        struct weighted_search search = {weights, 0};
+        if (!example->is_held_out) visit_distinguishing(examples, example, note_weighted, &search);
+        count += search.is_found;
+    }
+    return (double)count / (double)(examples->count - examples->held_out);
 }
 
 /* ---- from findings to examples ---- */
@@ -222,19 +257,51 @@ static st_status add_first_options(st_fit_examples *examples, st_fit_example *ex
 
 static int by_shape(const void *left, const void *right) {
     const st_fit_example *a = left, *b = right;
+    if (a->stratum != b->stratum) return a->stratum < b->stratum ? -1 : 1;
     if (a->shape_hash != b->shape_hash) return a->shape_hash < b->shape_hash ? -1 : 1;
     return (a->finding > b->finding) - (a->finding < b->finding);
 }
 
-/* Holds out whole shapes, so that no training example differs from a held-out one only in k, kind, dtype or threads. */
+struct narrowest {
+    const int32_t *distinguished;
+    int32_t rule, count;
+};
+
+static void keep_narrowest(void *user, int32_t rule) {
+    struct narrowest *found = user;
+    const int32_t count = found->distinguished[rule];
+    if (count > found->count || (count == found->count && rule > found->rule)) return;
+    found->rule = rule;
+    found->count = count;
+}
+
+/* Sorts the examples by stratum, and within it by shape. */
+static void stratify(st_fit_examples *examples) {
+    st_fit_example *const end = examples->items + examples->count;
+    qsort(examples->items, (size_t)examples->count, sizeof *examples->items, by_shape);
+    count_distinguished(examples);
+
+    for (st_fit_example *first = examples->items, *next = first; first < end;) {
+        struct narrowest found = {examples->distinguished, examples->program->count, INT32_MAX};
+        for (; next < end && next->shape_hash == first->shape_hash; next++) visit_distinguishing(examples, next, keep_narrowest, &found);
+        for (; first < next; first++) first->stratum = found.rule;
+    }
+    qsort(examples->items, (size_t)examples->count, sizeof *examples->items, by_shape);
+}
+
+/*
+ * Holds out whole shapes, so that no training example differs from a held-out one only in k, kind, dtype or threads. The split is
+ * stratified, or a rule for a few shapes might have none of them held out.
+ */
 static st_status split(st_fit_examples *examples) {
     int64_t shapes = 0;
-    qsort(examples->items, (size_t)examples->count, sizeof *examples->items, by_shape);
+    stratify(examples);
     for (int64_t i = 0; i < examples->count; i++) {
         shapes += i == 0 || examples->items[i].shape_hash != examples->items[i - 1].shape_hash;
         examples->items[i].is_held_out = shapes % HOLD_OUT_EVERY == 0;
         examples->held_out += examples->items[i].is_held_out;
     }
+    count_distinguished(examples);
     if (shapes >= HOLD_OUT_EVERY) return ST_OK;
     return st_fail(ST_E_STATE, "fitting needs results for at least %d shapes, and there are %lld; tune more shapes", HOLD_OUT_EVERY,
                    (long long)shapes);
@@ -264,6 +331,9 @@ static st_status list_examples(st_fit_examples *examples, const st_survey_device
     return status;
 }
 
+/* Of `distinguished` and `tallies`, which share one block. */
+static size_t count_bytes(const st_weighted_program *program) { return 2 * ((size_t)program->count + 1) * sizeof(int32_t); }
+
 st_status st_fit_examples_open(const st_context *context, const st_rule_fit_options *options, const st_weighted_program *program,
                                st_fit_examples *examples) {
     const st_host *host = program->host;
@@ -276,20 +346,20 @@ st_status st_fit_examples_open(const st_context *context, const st_rule_fit_opti
     examples->device = &context->registry.items[position];
     examples->workspace_bytes = LEARNED_WORKSPACE + (program->book.count > 0 ? st_prepare_bytes(program->book.texts[0].program) : 0);
     examples->workspace = st_allocate(host, examples->workspace_bytes);
-    examples->is_distinguished = st_allocate_zeroed(host, (size_t)program->count + 1);
-    if (examples->workspace == NULL || examples->is_distinguished == NULL) return st_fail(ST_E_MEMORY, "no memory to evaluate the rules");
+    examples->distinguished = st_allocate_zeroed(host, count_bytes(program));
+    if (examples->workspace == NULL || examples->distinguished == NULL) return st_fail(ST_E_MEMORY, "no memory to evaluate the rules");
+    examples->tallies = examples->distinguished + program->count;
     status = options->findings != NULL ? st_finding_store_read_file(host, options->findings, &device, &examples->store)
                                        : st_finding_store_read(host, &examples->store);
     if (status == ST_OK) status = list_examples(examples, &device);
-    if (status == ST_OK) status = split(examples);
     for (int64_t i = 0; i < examples->count && status == ST_OK; i++) status = add_first_options(examples, &examples->items[i]);
-    return status;
+    return status == ST_OK ? split(examples) : status;
 }
 
 void st_fit_examples_close(st_fit_examples *examples) {
     const st_host *host = examples->program->host;
     st_release(host, examples->workspace, examples->workspace_bytes);
-    st_release(host, examples->is_distinguished, (size_t)examples->program->count + 1);
+    st_release(host, examples->distinguished, count_bytes(examples->program));
     st_release(host, examples->satisfied, examples->satisfied_bytes);
     st_release(host, examples->items, examples->item_bytes);
     st_finding_store_clear(&examples->store);
@@ -322,6 +392,7 @@ st_status st_fit_examples_regret(st_fit_examples *examples, const st_rule_book *
         regret->unmeasured += option == NULL || !option->is_measured;
         if (option == NULL && !held_out && (status = add_unmeasured(examples, example, &plan)) != ST_OK) return status;
     }
+    if (!held_out) count_distinguished(examples);
     regret->regret = exp(sum / (double)(held_out ? examples->held_out : examples->count - examples->held_out));
     return ST_OK;
 }

@@ -25,6 +25,7 @@ typedef struct st_fit_example {
     const st_survey_finding *finding;
     st_rank_request request; /* resolved */
     uint64_t shape_hash;
+    int32_t stratum; /* the narrowest rule that distinguishes an example of its shape, or the number of rules */
     int32_t is_held_out, count;
     double worst; /* log regret of the slowest rival */
     st_fit_option options[ST_FIT_OPTIONS];
@@ -39,8 +40,10 @@ typedef struct st_fit_examples {
     int64_t count, held_out;
     int32_t *satisfied; /* indices of rules */
     size_t satisfied_count;
-    uint8_t *is_distinguished; /* by rule: some training example has both options that satisfy it and options that do not */
-    void *workspace;           /* for evaluating the program */
+    /* By rule: how many training examples it *distinguishes*, which have both options that satisfy it and options that do not. */
+    int32_t *distinguished;
+    int32_t *tallies; /* by rule; all 0 between calls */
+    void *workspace;  /* for evaluating the program */
     size_t item_bytes, satisfied_bytes, workspace_bytes;
 } st_fit_examples;
 
@@ -51,6 +54,9 @@ typedef struct st_fit_examples {
 st_status st_fit_examples_open(const st_context *context, const st_rule_fit_options *options, const st_weighted_program *program,
                                st_fit_examples *examples);
 void st_fit_examples_close(st_fit_examples *examples);
+
+/* The share of the training examples that some rule with a nonzero weight distinguishes. */
+double st_fit_examples_share(st_fit_examples *examples, const float *weights);
 
 /*
  * Runs the real planner with these rules and no table, on the held-out or the training examples. On training examples, a plan without a

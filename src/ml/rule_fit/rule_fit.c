@@ -44,22 +44,37 @@ enum { ROUNDS = sizeof from_given / sizeof from_given[0], STEPS = 24 };
 /* The learning rate per unit of temperature. At the origin, an Adam step moves a weight by about half the rate. */
 static const double rate = 0.4;
 
-/* The cost of a unit of weight in log time. Of weights that plan equally well, the smaller ones win. */
+/*
+ * The three margins below are in log time, for each example that a rule distinguishes (fit_examples.h). In the mean over all examples, they
+ * shrink with the rule's share. Otherwise the examples that a narrow rule does not touch would hide its gain.
+ */
+
+/* The cost of a unit of weight. Of weights that plan equally well, the smaller ones win. */
 static const double weight_cost = 1e-4;
 
-/* Rivals are timed with few samples. Weights must beat all zeros by this much in log time, or they have only fitted that noise. */
+/* Rivals are timed with few samples. A weight must beat 0 by this much, or it has only fitted that noise. */
 static const double noise = 0.005;
 
-/* Regret must fall by this factor, on the training and on the held-out examples, before the program is changed. */
-static const double least_improvement = 1.001;
+/* Regret must fall by this much, on the training and on the held-out examples, before the program is changed. */
+static const double least_improvement = 0.001;
+
+/* Each rule that is pruned costs a run of the planner over all examples. */
+enum { MAX_PRUNED = 16 };
 
 struct fitting {
     st_context *context;
     st_weighted_program program;
     st_fit_examples examples;
-    float *weights, *best, *gradient; /* one element per rule */
-    double best_cost, best_regret;    /* on the training examples */
+    float *weights, *gradient;                   /* one element per rule, like the next two */
+    float *best, *closest;                       /* the weights with the least cost, with and without the margin for noise */
+    double best_cost, best_regret, closest_cost; /* on the training examples */
 };
+
+static int is_distinguished(const struct fitting *fit, int64_t r) { return fit->examples.distinguished[r] > 0; }
+
+static double share_of(const struct fitting *fit, int32_t r) {
+    return fit->examples.distinguished[r] / (double)(fit->examples.count - fit->examples.held_out);
+}
 
 static void add_gradient(const struct fitting *fit, const st_fit_example *example, double temperature, double share) {
     const int32_t *satisfied = fit->examples.satisfied;
@@ -90,17 +105,17 @@ static st_status step(const struct fitting *fit, st_hypergrad *tape, st_tensor *
     const st_fit_examples *examples = &fit->examples;
     st_status status = st_hypergrad_reset(tape);
     for (int32_t r = 0; r < fit->program.count; r++) {
-        if (examples->is_distinguished[r]) fit->weights[r] = clamp_weight(fit->weights[r]);
-        fit->gradient[r] = (float)weight_cost * fit->weights[r];
+        if (is_distinguished(fit, r)) fit->weights[r] = clamp_weight(fit->weights[r]);
+        fit->gradient[r] = (float)(weight_cost * share_of(fit, r)) * fit->weights[r];
     }
     for (int64_t i = 0; i < examples->count; i++)
         if (!examples->items[i].is_held_out)
             add_gradient(fit, &examples->items[i], temperature, 1.0 / (double)(examples->count - examples->held_out));
     for (int64_t r = 0; r < fit->program.count && status == ST_OK; r++)
-        if (examples->is_distinguished[r]) status = st_hypergrad_accumulate_rows(tape, 1, &r, &fit->gradient[r]);
+        if (is_distinguished(fit, r)) status = st_hypergrad_accumulate_rows(tape, 1, &r, &fit->gradient[r]);
     if (status == ST_OK) status = st_hypergrad_apply(tape, weights);
     for (int32_t r = 0; r < fit->program.count; r++)
-        if (examples->is_distinguished[r]) fit->weights[r] = clamp_weight(fit->weights[r]);
+        if (is_distinguished(fit, r)) fit->weights[r] = clamp_weight(fit->weights[r]);
     return status;
 }
 
@@ -112,24 +127,65 @@ static st_status regret_with(struct fitting *fit, const float *weights, int32_t 
     return status;
 }
 
-/* Keeps the current weights if the real planner does best with them so far, counting a head start in log time. */
-static st_status keep_if_best(struct fitting *fit, double head_start) {
+/* Scores the current weights with the real planner, and keeps them if they are the best so far. */
+static st_status keep_if_best(struct fitting *fit, double *cost) {
+    const size_t bytes = (size_t)fit->program.count * sizeof *fit->best;
     st_rule_regret regret;
     const st_status status = regret_with(fit, fit->weights, 0, &regret);
     if (status != ST_OK) return status;
-    double cost = log(regret.regret) - head_start;
-    for (int32_t r = 0; r < fit->program.count; r++) cost += fit->examples.is_distinguished[r] ? weight_cost * fabsf(fit->weights[r]) : 0;
-    if (cost >= fit->best_cost) return ST_OK;
-    fit->best_cost = cost;
+
+    *cost = log(regret.regret);
+    for (int32_t r = 0; r < fit->program.count; r++) *cost += weight_cost * share_of(fit, r) * fabsf(fit->weights[r]);
+    if (*cost < fit->closest_cost) {
+        fit->closest_cost = *cost;
+        memcpy(fit->closest, fit->weights, bytes);
+    }
+
+    *cost += noise * st_fit_examples_share(&fit->examples, fit->weights);
+    if (*cost >= fit->best_cost) return ST_OK;
+    fit->best_cost = *cost;
     fit->best_regret = regret.regret;
-    memcpy(fit->best, fit->weights, (size_t)fit->program.count * sizeof *fit->best);
+    memcpy(fit->best, fit->weights, bytes);
     return ST_OK;
+}
+
+/* The rule with a weight that distinguishes the most examples, among those after `previous` in that order; -1 if there is none. */
+static int32_t next_widest(const struct fitting *fit, int32_t previous) {
+    const int32_t *counts = fit->examples.distinguished;
+    int32_t widest = -1;
+    for (int32_t r = 0; r < fit->program.count; r++) {
+        const int is_after = previous < 0 || counts[r] < counts[previous] || (counts[r] == counts[previous] && r > previous);
+        if (is_after && counts[r] > 0 && fit->weights[r] != 0 && (widest < 0 || counts[r] > counts[widest])) widest = r;
+    }
+    return widest;
+}
+
+/*
+ * A descent leaves some weight on every rule, so a narrow rule's gain would have to cover the margin of a wide one. This sets the widest
+ * rules to 0 in turn, and leaves them so unless the cost rises.
+ */
+static st_status prune(struct fitting *fit) {
+    double cost;
+    memcpy(fit->weights, fit->closest, (size_t)fit->program.count * sizeof *fit->weights);
+    st_status status = keep_if_best(fit, &cost);
+
+    int32_t r = next_widest(fit, -1);
+    for (int tries = 0; tries < MAX_PRUNED && r >= 0 && status == ST_OK; tries++, r = next_widest(fit, r)) {
+        const float weight = fit->weights[r];
+        double pruned_cost = HUGE_VAL;
+        fit->weights[r] = 0;
+        status = keep_if_best(fit, &pruned_cost);
+        if (pruned_cost > cost) fit->weights[r] = weight;
+        cost = fmin(cost, pruned_cost);
+    }
+    return status;
 }
 
 static st_status descend(struct fitting *fit, const double temperatures[ROUNDS]) {
     st_hypergrad_options options;
     st_hypergrad *tape = NULL;
     st_tensor *weights = NULL;
+    double cost;
     st_hypergrad_options_init(&options, fit->program.count, 1, curvature, rate);
     options.optimiser = ST_OPTIMISER_ADAM;
     options.memory = 0.9; /* gradients shrink by orders of magnitude as the softmax saturates */
@@ -138,7 +194,7 @@ static st_status descend(struct fitting *fit, const double temperatures[ROUNDS])
     for (int round = 0; round < ROUNDS && status == ST_OK; round++) {
         status = st_hypergrad_set_rate(tape, rate * temperatures[round]);
         for (int i = 0; i < STEPS && status == ST_OK; i++) status = step(fit, tape, weights, temperatures[round]);
-        if (status == ST_OK) status = keep_if_best(fit, 0);
+        if (status == ST_OK) status = keep_if_best(fit, &cost);
     }
     st_tensor_destroy(weights);
     st_hypergrad_destroy(tape);
@@ -149,13 +205,22 @@ static st_status descend(struct fitting *fit, const double temperatures[ROUNDS])
 static void start(struct fitting *fit, int zeroes) {
     for (int32_t r = 0; r < fit->program.count; r++) {
         const st_weighted_rule *rule = &fit->program.rules[r];
-        fit->weights[r] = rule->length == 0 || (zeroes && fit->examples.is_distinguished[r]) ? 0 : (float)rule->weight;
+        fit->weights[r] = rule->length == 0 || (zeroes && is_distinguished(fit, r)) ? 0 : (float)rule->weight;
     }
+}
+
+/* The factor by which regret must fall. The gain may come from the narrowest of the rules whose weights have changed. */
+static double required_improvement(const struct fitting *fit) {
+    double share = 1;
+    for (int32_t r = 0; r < fit->program.count; r++)
+        if (is_distinguished(fit, r) && fit->best[r] != (float)fit->program.rules[r].weight) share = fmin(share, share_of(fit, r));
+    return 1 + least_improvement * share;
 }
 
 static st_status learn(struct fitting *fit, st_rule_fit *result) {
     static const st_rule_book no_rules = {.count = 0};
     st_rule_regret given, fitted;
+    double cost;
     result->held_out = fit->examples.held_out;
     result->training = fit->examples.count - fit->examples.held_out;
     st_status status = st_fit_examples_regret(&fit->examples, &no_rules, 1, &result->without_rules);
@@ -166,12 +231,15 @@ static st_status learn(struct fitting *fit, st_rule_fit *result) {
     start(fit, 0);
     status = descend(fit, from_given);
     start(fit, 1);
-    if (status == ST_OK) status = keep_if_best(fit, noise);
+    if (status == ST_OK) status = keep_if_best(fit, &cost);
     if (status == ST_OK) status = descend(fit, from_zero);
     if (status == ST_OK) status = descend(fit, reheated);
+    if (status == ST_OK) status = prune(fit);
     if (status == ST_OK) status = regret_with(fit, fit->best, 1, &fitted);
     if (status != ST_OK) return status;
-    result->improved = fit->best_regret * least_improvement < given.regret && fitted.regret * least_improvement < result->before.regret;
+
+    const double factor = required_improvement(fit);
+    result->improved = fit->best_regret * factor < given.regret && fitted.regret * factor < result->before.regret;
     if (result->improved) result->after = fitted;
     return ST_OK;
 }
@@ -185,7 +253,7 @@ static void show_handwritten(const struct fitting *fit, int32_t r, int32_t impro
         shown.kept = "only soft rules are fitted";
     else if (rule->length == 0)
         shown.kept = "its weight is computed";
-    else if (!fit->examples.is_distinguished[r])
+    else if (!is_distinguished(fit, r))
         shown.kept = "no measurement distinguishes it";
     else if (improved && fit->best[r] != (float)rule->weight)
         shown.after = (double)lroundf(fit->best[r] * ST_WEIGHT_STEPS) / ST_WEIGHT_STEPS;
@@ -217,12 +285,13 @@ static void show_rules(const struct fitting *fit, int32_t improved, const st_rul
 }
 
 static st_status fit_program(struct fitting *fit, const st_rule_fit_options *options, char *out, size_t capacity, st_rule_fit *result) {
-    const size_t count = (size_t)fit->program.count + 1, bytes = 3 * count * sizeof(float);
+    const size_t count = (size_t)fit->program.count + 1, bytes = 4 * count * sizeof(float);
     size_t length = 0;
     fit->weights = st_allocate_zeroed(fit->program.host, bytes);
     if (fit->weights == NULL) return st_fail(ST_E_MEMORY, "no memory for %d weights", fit->program.count);
     fit->best = fit->weights + count;
-    fit->gradient = fit->best + count;
+    fit->closest = fit->best + count;
+    fit->gradient = fit->closest + count;
     st_status status = st_fit_examples_open(fit->context, options, &fit->program, &fit->examples);
     if (status == ST_OK) status = learn(fit, result);
     if (status == ST_OK) status = st_weighted_program_write(&fit->program, result->improved ? fit->best : NULL, out, capacity, &length);
@@ -246,7 +315,7 @@ st_status st_spiralk_fit(st_context *context, const char *text, uint64_t bytes, 
     if (status != ST_OK) return status;
     if (context->heuristics == ST_HEURISTICS_ALL && (!context->rules.book.soft || context->rules.book.mode != ST_SOFT_SUM))
         return st_fail(ST_E_STATE, "weights are fitted for soft rules in mode sum; unset SPIRAL_HEUR_SOFT and SPIRAL_HEUR_MODE");
-    struct fitting fit = {.context = context, .best_cost = HUGE_VAL};
+    struct fitting fit = {.context = context, .best_cost = HUGE_VAL, .closest_cost = HUGE_VAL};
     status = st_weighted_program_open(&context->resources.host, text, bytes < SIZE_MAX ? (size_t)bytes : SIZE_MAX, &fit.program);
     if (status == ST_OK) status = fit_program(&fit, &given, out, capacity < SIZE_MAX ? (size_t)capacity : SIZE_MAX, &own);
     st_weighted_program_close(&fit.program);
