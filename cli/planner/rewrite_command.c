@@ -314,7 +314,7 @@ int st_cli_rewrite(int argc, char **argv) {
         .name = name,
         .usage = "[--dry-run | --apply] [LOG] | --history | --undo LINE | --shared",
         .about = "Shows the results of online autotuning (ST_SELF_REWRITE=1): the rules written to heur.kdsl, and the trials so far.\n"
-                 "A trial runs two calls of the same request with two plans. The faster plan is adopted once the difference is\n"
+                 "A trial times two plans on the input of one call. The faster plan is adopted once the difference is\n"
                  "statistically significant, unless it is too slow on other kinds of data.\n"
                  "LOG is another machine's observations.ndjson; the default is the local log.\n",
         .notes = "The files are in $SPIRALTORCH_HOME, or in ~/.spiraltorch.\n"

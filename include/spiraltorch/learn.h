@@ -70,7 +70,7 @@ ST_API st_status st_learned_history(const st_host *host, void (*show)(void *user
 /* The outcome of a comparison, for the challenger. */
 enum { ST_TRIALS_OPEN = 0, ST_TRIALS_WON = 1, ST_TRIALS_LOST = 2 };
 
-/* A logged comparison of two plans that were run alternately. */
+/* A logged comparison of two plans. A loser may get another trial. If it wins that, the numbers below begin with it. */
 typedef struct st_trials {
     uint32_t struct_size;
     st_learned_for where;

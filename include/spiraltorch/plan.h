@@ -49,7 +49,7 @@ typedef struct st_plan_place {
  * failure, the context is unchanged.
  *
  * The rules that Self-Rewrite has learned are replaced too, at every start of a program that calls this. Self-Rewrite then recovers a clear
- * winner from its log, in about 4 calls.
+ * winner from its log, in about 3 calls.
  * Errors: ST_E_FORMAT (the message gives the position and reason), ST_E_CAPACITY (the text is too long), ST_E_ARGUMENT, ST_E_MEMORY.
  */
 ST_API st_status st_context_set_rules(st_context *context, const char *name, const char *text, uint64_t bytes);

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """rewrite: a log of trials becomes rules that plans follow, and a person can take back."""
+import itertools
 import json
 import os
 import shutil
@@ -151,6 +152,23 @@ def test_a_log_without_reason_teaches_nothing(tmp_path, home):
     (trials,) = answer("rewrite", "--apply", log, env=home)["trials"]
     assert trials["outcome"] == "won" and "device is not present" in trials["why"]
     assert (tmp_path / "heur.kdsl").read_text() == "soft(mk, bitonic, 9, 1)\n"
+
+
+def test_a_loser_that_wins_a_later_trial_is_shown_as_the_winner(tmp_path, home):
+    lost, won = pair(device_key(home), 300000, 900000), pair(device_key(home), 900000, 300000)
+    log = tmp_path / "observations.ndjson"
+    for wins, expected in ((8, ("lost", 3, 11, 8)), (9, ("won", 12, 9, 9))):
+        log.write_text(lost * 3 + won * wins)
+        (trials,) = answer("rewrite", env=home)["trials"]
+        assert (trials["outcome"], trials["decided_at"], trials["pairs"], trials["wins"]) == expected
+
+
+def test_a_log_may_have_thousands_of_comparisons(tmp_path, home):
+    first = json.loads(pair("cpu elsewhere 0", 900000, 300000))
+    shapes = itertools.product(range(1, 21), range(12), range(10, 31))
+    lines = [json.dumps({**first, "threads": threads, "rows": 2**rows, "cols": 2**cols}) + "\n" for threads, rows, cols in shapes]
+    (tmp_path / "observations.ndjson").write_text("".join(lines + lines[-1:]))
+    assert [trials["pairs"] for trials in answer("rewrite", env=home)["trials"]] == [1] * 5039 + [2]
 
 
 def test_nothing_learned_yet(tmp_path):

@@ -11,10 +11,12 @@
 #include "counts.h"
 #include "engine/context_state.h"
 #include "engine/measuring.h"
+#include "engine/memories.h"
 #include "engine/verification.h"
 #include "gpu/gpu_run.h"
 #include "resident_loop.h"
 #include "simt/native/simt_device.h"
+#include "simulated_calls.h"
 
 static const char bad_rule[] = "soft(mk, bitonic, 9, topk)\n";
 static char warning[512];
@@ -22,6 +24,7 @@ static _Atomic int has_warned;
 
 static void keep_warning(void *user, const char *text) {
     (void)user;
+    if (strstr(text, "slow rule: ") == text) return;
     snprintf(warning, sizeof warning, "%s", text);
     has_warned = 1;
 }
@@ -68,14 +71,7 @@ static int runs_radix(const resident_loop *loop, void (*call)(const resident_loo
 /* ---- Self-Rewrite ----------------------------------------------------------------------------------------------------- */
 
 /* Whether the loop's bucket has had all its trials. */
-static int is_resting(const resident_loop *loop) {
-    st_learner *learner = loop->context->learner;
-    int found = 0;
-    pthread_mutex_lock(&learner->mutex);
-    for (int i = 0; i < ST_CONTESTS; i++) found |= learner->contests[i].state == ST_CONTEST_RESTING;
-    pthread_mutex_unlock(&learner->mutex);
-    return found;
-}
+static int is_resting(const resident_loop *loop) { return contest_in_state(loop->context->learner, ST_CONTEST_RESTING) != NULL; }
 
 static void learn_radix(int32_t order, int has_lengths, const char *rules) {
     enter_home(rules, "1");
@@ -188,12 +184,16 @@ static void the_thread_leaves_the_librarys_stream_alone(void **state) {
     uint64_t tickets = shared->submitted;
     call_unprepared(&loop);
     const uint64_t tickets_per_call = shared->submitted - tickets;
+    tickets = shared->submitted;
+    require_ok(st_execute_exactly_on(loop.context, &loop.plan, &loop.buffers, NULL, NULL));
+    const uint64_t tickets_per_run = shared->submitted - tickets;
     const unsigned long allocated = costly_calls("Alloc");
     for (const int64_t deadline = st_deadline(); !has_switched(&loop); ST_REQUIRE_BEFORE(deadline)) {
         tickets = shared->submitted;
         call_unprepared(&loop);
         usleep(1000);
-        assert_int_equal(shared->submitted - tickets, tickets_per_call);
+        const uint64_t submitted = shared->submitted - tickets;
+        assert_true(submitted == tickets_per_call || submitted == tickets_per_call + 2 * tickets_per_run); /* with a pair */
     }
     assert_int_equal(costly_calls("Alloc"), allocated);
     assert_true(shared->background->stream != shared->stream);
@@ -281,20 +281,15 @@ static void a_wrong_candidate_never_runs(void **state) {
     assert_non_null(strstr(warning, "kway gave different results"));
 }
 
-static st_contest *contest_of(const resident_loop *loop) {
-    st_contest *contest = loop->context->learner->contests;
-    while (contest->state == ST_CONTEST_FREE) contest++;
-    return contest;
-}
-
 /* Lets the loop's bucket open its contest without running anything, and makes the challenger of a family its only one, or its winner. */
 static void stage(const resident_loop *loop, const char *family, int has_won) {
     st_learner *learner = loop->context->learner;
     st_turn turn = {.role = ST_TURN_PLAIN};
     ST_WAIT_UNTIL(turn.role == ST_TURN_CHECK, st_learner_begin(learner, &loop->plan, ST_BACKEND_CUDA - 1, ST_FORM_RESIDENT, &turn));
     pthread_mutex_lock(&learner->mutex);
-    st_contest *contest = contest_of(loop);
-    const st_backend *backend = &loop->context->registry.items[contest->position].backend;
+    st_contest_entry *entry = learner->contests.newest;
+    st_contest *contest = &entry->contest;
+    const st_backend *backend = &loop->context->registry.items[contest->key.position].backend;
     char name[64] = "";
     for (int32_t i = 0; i < contest->count && strstr(name, family) == NULL; i++) {
         contest->challengers[0] = contest->challengers[i];
@@ -303,7 +298,7 @@ static void stage(const resident_loop *loop, const char *family, int has_won) {
     contest->challengers[0].is_checked = 1; /* as if for another shape */
     contest->at = 0;
     contest->count = 1;
-    if (has_won) st_contest_adopt(learner, contest);
+    if (has_won) st_contest_adopt(learner, entry);
     pthread_mutex_unlock(&learner->mutex);
     assert_non_null(strstr(name, family));
 }
@@ -358,7 +353,7 @@ static void a_call_with_more_rows_than_are_verified_does_not_compile(void **stat
     close_loop(&loop);
 }
 
-/* The learner alone, since a hundred runs on the emulator take minutes. Times are as those of clock.c, and come late. */
+/* The learner alone, since a hundred runs on the emulator take minutes. Times are as those of clock.c. */
 static void equal_times_are_hardly_ever_adopted(void **state) {
     (void)state;
     int adoptions = 0;
@@ -367,15 +362,16 @@ static void equal_times_are_hardly_ever_adopted(void **state) {
         enter_home("", "1");
         const resident_loop loop = start(ST_SORTED, 0);
         st_learner *learner = loop.context->learner;
-        st_turn pair[2];
         learner->random = (uint64_t)run; /* this makes the outcome the same every time */
-        int begun = 0, pairs = 0;
+        int pairs = 0;
         for (const int64_t deadline = st_deadline(); !is_resting(&loop); ST_REQUIRE_BEFORE(deadline)) {
-            st_learner_begin(learner, &loop.plan, ST_BACKEND_CUDA - 1, ST_FORM_RESIDENT, &pair[begun]);
-            if (pair[begun].role == ST_TURN_CHECK) st_learner_checked(learner, &pair[begun], 0, 0, ST_CHECK_SAME);
-            if (pair[begun].role != ST_TURN_PAIR || ++begun < 2) continue;
-            for (int i = 0; i < 2; i++) st_learner_end(learner, &pair[i], 16e3 + (double)(st_random_bits(&noise) % 8000));
-            begun = 0;
+            st_turn turn;
+            st_learner_begin(learner, &loop.plan, ST_BACKEND_CUDA - 1, ST_FORM_RESIDENT, &turn);
+            if (turn.role == ST_TURN_CHECK) st_learner_checked(learner, &turn, 0, 0, ST_CHECK_SAME);
+            if (turn.role != ST_TURN_PAIR) continue;
+            double ns[ST_SIDES_OF_PAIR];
+            for (int i = 0; i < ST_SIDES_OF_PAIR; i++) ns[(turn.first + i) % 2] = 16e3 + (double)(st_random_bits(&noise) % 8000);
+            report_trial(learner, &turn, &loop.plan, ns[ST_RUNNER], ns[ST_CHALLENGER]);
             pairs++;
         }
         assert_true(pairs > 8);

@@ -178,10 +178,11 @@ static st_contest *call(const st_plan *plan) {
     skipping->spared_runs = 1;
     assert_int_equal(st_execute_rank(context, plan, &buffers), ST_OK);
     pthread_mutex_lock(&context->learner->mutex);
-    for (st_contest *contest = context->learner->contests; contest < context->learner->contests + ST_CONTESTS; contest++)
-        if (contest->state >= ST_CONTEST_ON && contest->plan.request.cols == plan->request.cols &&
-            contest->plan.request.k == plan->request.k)
-            return contest;
+    for (st_contest_entry *entry = context->learner->contests.newest; entry != NULL; entry = entry->older) {
+        st_contest *contest = &entry->contest;
+        const st_rank_request *request = &contest->plan.request;
+        if (contest->state >= ST_CONTEST_ON && request->cols == plan->request.cols && request->k == plan->request.k) return contest;
+    }
     return NULL;
 }
 

@@ -30,9 +30,10 @@ else:
 
 
 class SlowRuleWarning(UserWarning):
-    """A hard SpiralK statement makes a call at least 4 times as slow as the default plan, by the cost model's estimate.
+    """A SpiralK rule makes a call much slower than the default plan. The message names its line.
 
-    The statement still applies, and the message names it. A soft rule would yield to the cost model instead.
+    A hard statement warns if it makes the call at least 4 times as slow, by the cost model's estimate, and still applies. A soft rule
+    warns only under ST_SELF_REWRITE=1, once trials have measured that it triples the call's time.
     """
 
     __module__ = "spiraltorch"

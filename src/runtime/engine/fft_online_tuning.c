@@ -3,6 +3,7 @@
 #define _GNU_SOURCE /* clock.h */
 #include "engine/fft_online_tuning.h"
 
+#include <math.h>
 #include <stdatomic.h>
 #include <string.h>
 
@@ -150,32 +151,42 @@ static double time_of(st_transform_lesson *tuning, int32_t plan, const st_choice
     return ns;
 }
 
-/* Times one of the two runs of a trial pair, on generated data, and reports it to the learner. Each FFT call contributes one such run. */
-static void run_pair(st_transform_lesson *tuning, st_tuned_fft_run *run, const st_choice *choice) {
-    st_learner *learner = tuning->context->learner;
+typedef struct fft_pair {
+    st_transform_lesson *tuning;
+    const st_tuned_fft_run *run;
+    char *input, *output;
+} fft_pair;
+
+static double time_side(void *user, int side) {
+    const fft_pair *pair = user;
+    return time_of(pair->tuning, pair->run->plan, &pair->run->turn.sides[side], pair->input, pair->output);
+}
+
+/* Times both plans on the same generated data. The call's input may be overwritten or real, and an FFT's time does not depend on it. */
+static void run_pair(st_transform_lesson *tuning, st_tuned_fft_run *run) {
     const st_host *host = &tuning->context->resources.host;
-    const size_t bytes = bytes_of(&tuning->plans[run->plan]);
+    const st_plan *plan = &tuning->plans[run->plan];
+    const size_t bytes = bytes_of(plan);
     const int64_t start = st_clock_ns();
     char *own = st_allocate(host, 2 * bytes);
-    double ns = 0;
+    double ns[ST_SIDES_OF_PAIR];
+    int is_timed = 0;
     if (own != NULL) {
         fill((uint32_t *)own, bytes / sizeof(uint32_t));
-        ns = time_of(tuning, run->plan, choice, own, own + bytes);
+        memset(own + bytes, 0, bytes); /* or the first run would pay for the page faults */
+        is_timed = st_time_pair(&run->turn, time_side, &(fft_pair){tuning, run, own, own + bytes}, ns);
         st_release(host, own, 2 * bytes);
     }
     run->turn.lost_ns = (double)(st_clock_ns() - start);
-    st_learner_end_beside(learner, &run->turn, ns);
-    if (!run->turn.is_told || ns <= 0) return;
-    st_plan told = tuning->plans[run->plan];
-    told.choice = *choice;
-    st_learner_tell(learner, &told, ST_BACKEND_CPU - 1, 0, ns);
+    st_learner_paired(tuning->context->learner, &run->turn, &plan->request, is_timed ? ns : NULL);
 }
 
 /*
- * Verifies a challenger: runs the current Choice (`runner`) and the challenger on the same generated data, and tells the learner whether
+ * Verifies a challenger: runs the current Choice and the challenger on the same generated data, and tells the learner whether
  * their results agree to within rounding error.
  */
-static void check(st_transform_lesson *tuning, st_tuned_fft_run *run, const st_choice *runner) {
+static void check(st_transform_lesson *tuning, st_tuned_fft_run *run) {
+    const st_choice *runner = &run->turn.sides[ST_RUNNER], *challenger = &run->turn.sides[ST_CHALLENGER];
     const st_host *host = &tuning->context->resources.host;
     const st_plan *plan = &tuning->plans[run->plan];
     const size_t bytes = bytes_of(plan);
@@ -187,7 +198,9 @@ static void check(st_transform_lesson *tuning, st_tuned_fft_run *run, const st_c
         fill((uint32_t *)own, bytes / sizeof(uint32_t));
         const int32_t was_poisoning = st_set_buffer_poisoning(1);
         ns = time_of(tuning, run->plan, runner, own, own + bytes);
-        challenger_ns = time_of(tuning, run->plan, &run->turn.challenger, own, own + 2 * bytes);
+        challenger_ns = time_of(tuning, run->plan, challenger, own, own + 2 * bytes);
+        if (ns > 0 && st_is_far_slower(challenger_ns, ns)) /* the run may have stalled */
+            challenger_ns = fmin(challenger_ns, time_of(tuning, run->plan, challenger, own, own + 2 * bytes));
         st_set_buffer_poisoning(was_poisoning);
         const st_transform_results results = {plan->request.dtype, (size_t)plan->request.rows, (size_t)plan->request.cols};
         if (ns > 0 && challenger_ns > 0)
@@ -196,7 +209,7 @@ static void check(st_transform_lesson *tuning, st_tuned_fft_run *run, const st_c
     }
     if (outcome == ST_CHECK_DIFFERENT) {
         st_plan wrong = *plan;
-        wrong.choice = run->turn.challenger;
+        wrong.choice = *challenger;
         st_learning_tell_wrong(tuning->context, ST_BACKEND_CPU - 1, &wrong);
     }
     run->turn.lost_ns = (double)(st_clock_ns() - start);
@@ -224,16 +237,15 @@ void st_transform_lesson_end(st_transform_lesson *tuning, st_tuned_fft_run *run)
         return;
     }
     if (atomic_flag_test_and_set(&tuning->is_busy)) {
-        if (run->turn.role == ST_TURN_BESIDE) st_learner_end_beside(learner, &run->turn, 0);
+        if (run->turn.role == ST_TURN_PAIR) st_learner_paired(learner, &run->turn, NULL, NULL);
         return;
     }
     char message[ST_MESSAGE_BYTES];
     st_message_copy(message);
-    const st_choice choice = run->turn.has_choice ? run->turn.choice : tuning->plans[run->plan].choice;
     if (run->turn.role == ST_TURN_CHECK)
-        check(tuning, run, &choice);
+        check(tuning, run);
     else
-        run_pair(tuning, run, &choice);
+        run_pair(tuning, run);
     st_message_set(ST_OK, message);
     atomic_flag_clear(&tuning->is_busy);
 }

@@ -19,6 +19,11 @@ typedef struct unprepared_call {
 static st_status launch_unprepared(const st_resident_call *call, const st_resident_launch *launch) {
     const unprepared_call *whole = (const unprepared_call *)call;
     void *self = whole->backend->self;
+
+    /* The queue runs in order, so the fence of this launch also covers the call's earlier ones. */
+    if (*whole->fence != NULL) whole->backend->memory->release(self, *whole->fence);
+    *whole->fence = NULL;
+
     if (launch->timer == NULL) return whole->backend->memory->run(self, launch->plan, whole->buffers, whole->fence);
     return ((st_gpu_self *)self)->run_timed(self, launch->plan, whole->buffers, launch->timer, whole->fence);
 }

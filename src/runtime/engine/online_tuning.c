@@ -3,6 +3,7 @@
 #define _GNU_SOURCE /* clock.h */
 #include "engine/online_tuning.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,6 +20,7 @@
 #include "online/learner.h"
 #include "online/learning_settings.h"
 #include "online/redis_link.h"
+#include "online/trial_order.h"
 #include "rank/request.h"
 #include "rank/tracing.h"
 #include "spiralk/softlogic.h"
@@ -186,15 +188,24 @@ static int replace(const st_context *context, int32_t position, const st_plan *p
     other->source = ST_SOURCE_CALLER; /* so that it never hands over */
     st_choice_normalise(backend, &plan->request, &plan->caps, &other->choice, NULL);
     if (!backend->legal(backend->self, plan->request.kind, other->choice.mk, other->choice.mkd)) return 0;
+    if (st_current_trace() != NULL) backend->describe(backend->self, &plan->request, &other->choice, &plan->caps, other->kernel);
     return checked->workspace == NULL || workspace_bytes(context, position, other) <= checked->workspace_size;
 }
 
-static double time_of(const st_context *context, int32_t position, const st_plan *plan, uint64_t wanted, const st_rank_buffers *checked,
-                      st_runner run, st_status *status) {
+/* A call whose plan may be tuned. */
+typedef struct tuned_call {
+    const st_context *context;
+    int32_t position;
+    const st_plan *plan;
+    const st_rank_buffers *buffers;
+    st_runner run;
+} tuned_call;
+
+static double time_of(const tuned_call *call, const st_plan *plan, uint64_t wanted, const st_rank_buffers *buffers, st_status *status) {
     const int64_t start = st_clock_ns();
-    *status = run(context, &context->registry.items[position], plan, wanted, *checked);
+    *status = call->run(call->context, &call->context->registry.items[call->position], plan, wanted, *buffers);
     if (*status == ST_OK && st_is_stopped()) *status = st_stopped(); /* some of the outputs may be missing */
-    return *status == ST_OK ? (double)(st_clock_ns() - start) : 0;
+    return *status == ST_OK ? fmax((double)(st_clock_ns() - start), 1) : 0;
 }
 
 static int is_same_output(const char *one, int64_t stride, const char *other, int64_t rows, size_t bytes) {
@@ -207,8 +218,8 @@ static int is_same_output(const char *one, int64_t stride, const char *other, in
  * Runs a plan into temporary buffers, and compares its results with those already in the caller's buffers. Returns an ST_CHECK_* value, and
  * stores the time of the run in *ns.
  */
-static int check(const st_context *context, int32_t position, const st_plan *plan, const st_rank_buffers *checked, st_runner run,
-                 double *ns) {
+static int check(const tuned_call *call, const st_plan *plan, const st_rank_buffers *checked, double *ns) {
+    const st_context *context = call->context;
     const st_rank_request *request = &plan->request;
     const int64_t width = st_request_width(request), value_size = st_dtype_size(request->dtype),
                   index_size = st_dtype_size(request->index_dtype);
@@ -219,14 +230,14 @@ static int check(const st_context *context, int32_t position, const st_plan *pla
     st_rank_buffers buffers = *checked;
     st_status status;
     if (own == NULL) return ST_CHECK_FAILED;
-    if (st_is_poisoning()) memset(own, ST_POISON_BYTE, room);
+    memset(own, ST_POISON_BYTE, room); /* this also keeps page faults out of the timing */
     buffers.values = values_row == 0 ? NULL : own;
     buffers.values_stride = width;
     buffers.indices = indices_row == 0 ? NULL : own + (indices_at + 7) / 8 * 8;
     buffers.indices_stride = width;
     st_trace *const trace = st_swap_trace(NULL);
     st_path_log *const paths = st_swap_path_log(NULL);
-    *ns = time_of(context, position, plan, ST_WORKSPACE_ASKED, &buffers, run, &status);
+    *ns = time_of(call, plan, ST_WORKSPACE_ASKED, &buffers, &status);
     st_swap_path_log(paths);
     st_swap_trace(trace);
     int outcome = status == ST_OK ? ST_CHECK_SAME : ST_CHECK_FAILED;
@@ -239,15 +250,16 @@ static int check(const st_context *context, int32_t position, const st_plan *pla
 }
 
 /* Like `check`, but nothing that the call itself has left in memory can make the plan look right. */
-static int check_poisoned(const st_context *context, int32_t position, const st_plan *plan, st_rank_buffers checked, st_runner run,
-                          double *ns) {
-    const size_t bytes = (size_t)workspace_bytes(context, position, plan);
+static int check_poisoned(const tuned_call *call, const st_plan *plan, double *ns) {
+    const st_context *context = call->context;
+    st_rank_buffers checked = *call->buffers;
+    const size_t bytes = (size_t)workspace_bytes(context, call->position, plan);
     void *workspace = st_allocate(&context->resources.host, bytes);
     if (workspace == NULL) return ST_CHECK_FAILED;
     checked.workspace = memset(workspace, ST_POISON_BYTE, bytes);
     checked.workspace_size = bytes;
     const int32_t was_poisoning = st_set_buffer_poisoning(1);
-    const int outcome = check(context, position, plan, &checked, run, ns);
+    const int outcome = check(call, plan, &checked, ns);
     st_set_buffer_poisoning(was_poisoning);
     st_release(&context->resources.host, workspace, bytes);
     return outcome;
@@ -267,26 +279,36 @@ static int check_in_bucket(const st_context *context, const st_plan *plan, int h
     return where[0] == '\0' ? ST_CHECK_SAME : ST_CHECK_DIFFERENT;
 }
 
+/* Whether a challenger's time would drop it, or end its expected lead. One run must not decide that, since it may have stalled. */
+static int is_setback(const st_turn *turn, double challenger_ns, double runner_ns) {
+    return st_is_far_slower(challenger_ns, runner_ns) || (turn->pays && !st_is_clear_lead(log(runner_ns / challenger_ns)));
+}
+
 /* Verifies and times the turn's challenger, after a call that took `ns`. */
-static void check_challenger(const st_context *context, int32_t position, const st_plan *plan, const st_rank_buffers *checked,
-                             st_runner run, double ns, st_turn *turn) {
+static void check_challenger(const tuned_call *call, double ns, st_turn *turn) {
+    const st_context *context = call->context;
+    const int is_gpu = st_is_gpu(call->plan->caps.backend);
     const int64_t start = st_clock_ns();
-    char message[ST_MESSAGE_BYTES];
     st_plan other;
-    double other_ns = 0;
+    double other_ns = 0, stalled_ns = 0;
     int outcome = ST_CHECK_FAILED;
-    st_message_copy(message);
-    if (replace(context, position, plan, checked, &turn->challenger, &other))
-        outcome = check_poisoned(context, position, &other, *checked, run, &other_ns);
-    if (outcome == ST_CHECK_SAME && st_is_gpu(plan->caps.backend)) {
-        outcome = check(context, position, &other, checked, run, &other_ns); /* the first time included compiling and poisoning */
-        if (outcome == ST_CHECK_SAME && !st_is_far_slower(other_ns, ns))
-            outcome = check_in_bucket(context, &other, checked->lengths != NULL);
+    if (replace(context, call->position, call->plan, call->buffers, &turn->sides[ST_CHALLENGER], &other))
+        outcome = check_poisoned(call, &other, &other_ns);
+
+    /* On a GPU, the first run has compiled and poisoned. */
+    const int repeats = is_gpu;
+    for (int runs = 1; outcome == ST_CHECK_SAME && runs <= repeats + is_setback(turn, other_ns, ns); runs++) {
+        double again_ns = 0;
+        outcome = check(call, &other, call->buffers, &again_ns);
+        if (runs > repeats) stalled_ns = fmax(other_ns - again_ns, 0);
+        other_ns = fmin(other_ns, again_ns);
     }
-    if (outcome == ST_CHECK_DIFFERENT) st_learning_tell_wrong(context, position, &other);
-    turn->lost_ns = (double)(st_clock_ns() - start);
+    if (is_gpu && outcome == ST_CHECK_SAME && !st_is_far_slower(other_ns, ns))
+        outcome = check_in_bucket(context, &other, call->buffers->lengths != NULL);
+
+    if (outcome == ST_CHECK_DIFFERENT) st_learning_tell_wrong(context, call->position, &other);
+    turn->lost_ns = (double)(st_clock_ns() - start) - stalled_ns;
     st_learner_checked(context->learner, turn, ns, other_ns, outcome);
-    st_message_set(ST_OK, message);
 }
 
 void st_learning_tell_wrong(const st_context *context, int32_t position, const st_plan *plan) {
@@ -300,23 +322,75 @@ void st_learning_tell_wrong(const st_context *context, int32_t position, const s
     host->warn(host->user, text);
 }
 
-/* Times the learned plan and the plan without it on the call's input, in pairs of alternating order, until the learner has decided. */
-static void audit(const st_context *context, int32_t position, const st_plan *learned, st_rank_buffers checked, st_runner run,
-                  st_turn *turn) {
-    char message[ST_MESSAGE_BYTES];
-    st_plan plans[2] = {*learned};
-    checked.workspace = NULL; /* the caller's may be too small for the other plan */
-    st_message_copy(message);
-    int is_open = replace(context, position, learned, &checked, &turn->unlearned, &plans[1]);
-    for (int pair = 0; is_open; pair++) {
-        double ns[2] = {0, 0};
-        for (int i = 0; i < 2; i++) {
-            const int side = (pair + i) % 2;
-            (void)check(context, position, &plans[side], &checked, run, &ns[side]);
-        }
-        is_open = st_learner_audited(context->learner, turn, ns[0], ns[1]);
+/* The two plans of a pair, for a call that has been answered. */
+typedef struct host_pair {
+    const tuned_call *call;
+    st_rank_buffers buffers;
+    st_plan plans[ST_SIDES_OF_PAIR];
+    int differs[ST_SIDES_OF_PAIR]; /* from the call's answer */
+} host_pair;
+
+/* Returns 0 if a Choice is illegal for the request. Both plans get the same conditions: the caller's workspace only if both fit in it. */
+static int open_pair(const tuned_call *call, const st_turn *turn, host_pair *pair) {
+    *pair = (host_pair){.call = call, .buffers = *call->buffers};
+    pair->buffers.workspace = NULL;
+    int fits = call->buffers->workspace != NULL;
+    for (int side = 0; side < ST_SIDES_OF_PAIR; side++) {
+        if (!replace(call->context, call->position, call->plan, &pair->buffers, &turn->sides[side], &pair->plans[side])) return 0;
+        fits = fits && workspace_bytes(call->context, call->position, &pair->plans[side]) <= call->buffers->workspace_size;
     }
-    st_message_set(ST_OK, message);
+    if (fits) pair->buffers.workspace = call->buffers->workspace;
+    return 1;
+}
+
+static double time_side(void *user, int side) {
+    host_pair *pair = user;
+    double ns = 0;
+    pair->differs[side] = check(pair->call, &pair->plans[side], &pair->buffers, &ns) == ST_CHECK_DIFFERENT;
+    return ns;
+}
+
+/* Times the learned plan and the plan without it, until the learner has decided. */
+static void audit(const tuned_call *call, st_turn *turn) {
+    host_pair pair;
+    double ns[ST_SIDES_OF_PAIR];
+    int is_open = open_pair(call, turn, &pair);
+    while (is_open) is_open = st_time_pair(turn, time_side, &pair, ns) && st_learner_audited(call->context->learner, turn, ns);
+}
+
+/* Times the turn's pair. If the two plans disagree on this input, the challenger is dropped, and the runner's answer stands. */
+static st_status run_pair(const tuned_call *call, st_turn *turn) {
+    st_learner *learner = call->context->learner;
+    const int64_t start = st_clock_ns();
+    host_pair pair;
+    double ns[ST_SIDES_OF_PAIR];
+    const int is_timed = open_pair(call, turn, &pair) && st_time_pair(turn, time_side, &pair, ns);
+    const int disagree = is_timed && pair.differs[ST_RUNNER] != pair.differs[ST_CHALLENGER];
+
+    st_status status = ST_OK;
+    if (disagree) {
+        st_learning_tell_wrong(call->context, call->position, &pair.plans[ST_CHALLENGER]);
+        st_learner_checked(learner, turn, 0, 0, ST_CHECK_DIFFERENT);
+        if (pair.differs[ST_RUNNER]) (void)time_of(call, &pair.plans[ST_RUNNER], ST_WORKSPACE_ASKED, &pair.buffers, &status);
+    }
+    turn->lost_ns = (double)(st_clock_ns() - start);
+    st_learner_paired(learner, turn, &call->plan->request, is_timed && !disagree ? ns : NULL);
+    return status;
+}
+
+/* Runs the audit or the trial that follows a call. Their failures are not the call's, so they leave the thread's message as it was. */
+static st_status follow_up(const tuned_call *call, double ns, st_turn *turn) {
+    char message[ST_MESSAGE_BYTES];
+    st_status status = ST_OK;
+    st_message_copy(message);
+    if (turn->role == ST_TURN_PAIR)
+        status = run_pair(call, turn);
+    else if (turn->role == ST_TURN_CHECK)
+        check_challenger(call, ns, turn);
+    else
+        audit(call, turn);
+    if (status == ST_OK) st_message_set(ST_OK, message);
+    return status;
 }
 
 st_status st_learning_run(const st_context *context, int32_t position, const st_plan *plan, uint64_t wanted, const st_rank_buffers *checked,
@@ -324,18 +398,23 @@ st_status st_learning_run(const st_context *context, int32_t position, const st_
     const st_registered *registered = &context->registry.items[position];
     st_turn turn;
     st_plan other;
-    st_status status;
     if (checked->row_list != NULL || !st_is_learnable(plan)) return run(context, registered, plan, wanted, *checked);
     st_learner_begin(context->learner, plan, position, st_form_of(&plan->request, checked->lengths != NULL), &turn);
+
     const int is_replaced = turn.has_choice && replace(context, position, plan, checked, &turn.choice, &other);
     const st_plan *runs = is_replaced ? &other : plan;
     if (is_replaced) wanted = ST_WORKSPACE_ASKED;
     if (turn.time_counts == 0) return run(context, registered, runs, wanted, *checked);
-    const double ns = time_of(context, position, runs, wanted, checked, run, &status);
-    const double turn_ns = turn.has_choice && !is_replaced ? 0 : ns; /* 0: the turn's plan did not run, which ends the turn */
-    if (st_learner_end(context->learner, &turn, turn_ns)) audit(context, position, runs, *checked, run, &turn);
+
+    const tuned_call call = {context, position, plan, checked, run};
+    st_status status;
+    const double ns = time_of(&call, runs, wanted, checked, &status);
     if (turn.is_told && status == ST_OK) st_learner_tell(context->learner, runs, position, checked->lengths != NULL, ns);
-    if (turn.role == ST_TURN_CHECK && turn_ns > 0) check_challenger(context, position, plan, checked, run, ns, &turn);
+
+    const int has_run = status == ST_OK && is_replaced == turn.has_choice; /* the turn's plan */
+    const int is_audited = st_learner_end(context->learner, &turn, has_run ? ns : 0);
+    if (has_run && (is_audited || turn.role != ST_TURN_PLAIN)) return follow_up(&call, ns, &turn);
+    if (turn.role == ST_TURN_PAIR) st_learner_paired(context->learner, &turn, NULL, NULL);
     return status;
 }
 

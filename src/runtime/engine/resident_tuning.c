@@ -4,7 +4,7 @@
  *
  *   1. The learner names a Choice. A call finds no alternative with it for its request, asks for one, and runs its own plan.
  *   2. The thread verifies that plan on generated data, which compiles it, and allocates what a trial needs.
- *   3. Two calls run the pair's plans, each between two readings of the device's clock.
+ *   3. A call launches its answer and then both plans, each between two readings of the device's clock. All three write the same outputs.
  *   4. Later calls poll these timers, and pass the times to the learner.
  *
  * Alternatives are only appended, so calls read them without a lock.
@@ -20,7 +20,7 @@
 #include "engine/verification.h"
 #include "rank/request.h"
 
-enum { MAX_ALTERNATIVES = 256, RECENT_MISSES = 64, CALLS_PER_POLL = 4, PAIR = 2 };
+enum { MAX_ALTERNATIVES = 256, RECENT_MISSES = 64, CALLS_PER_POLL = 4 };
 
 /* Verification takes only as many rows as fit in MAX_VERIFIED_BYTES. Trials keep scratch memory, in powers of two up to 256 MiB. */
 enum { MAX_VERIFIED_BYTES = 64 << 20, SCRATCH_CLASSES = 29 };
@@ -39,22 +39,25 @@ typedef struct alternative {
 /* One pair runs at a time, and only one of its plans is a challenger. So a device's trials can share their scratch memory. */
 typedef struct trial_tools {
     _Atomic int32_t has_timers; /* 0: not opened yet; -1: the device has no clock */
-    st_gpu_timer timers[PAIR];
+    st_gpu_timer timers[ST_SIDES_OF_PAIR];
     void *scratch[SCRATCH_CLASSES];
 } trial_tools;
 
-typedef struct timed_run {
+typedef struct timed_pair {
     st_turn turn;
+    st_rank_request request;
     int32_t position;
-} timed_run;
+    int32_t read_count; /* of its timers, in the order of their runs */
+    double ns[ST_SIDES_OF_PAIR];
+} timed_pair;
 
 struct st_resident_tuning {
     uint32_t forks;
     int64_t max_verified_bytes;
-    pthread_mutex_t lock; /* only ever tried; guards the runs, the misses, and asking */
-    _Atomic int32_t count, is_asked, begun;
-    int32_t reported, polls;
-    timed_run runs[PAIR]; /* those from `reported` to `begun` are under way */
+    pthread_mutex_t lock; /* only ever tried; guards the pair, the misses, and asking */
+    _Atomic int32_t count, is_asked, has_pair;
+    int32_t polls;
+    timed_pair pair; /* under way if has_pair is set */
     uint64_t misses[RECENT_MISSES];
     trial_tools tools[ST_REGISTRY_MOST];
     alternative alternatives[MAX_ALTERNATIVES]; /* the one after the last is asked for */
@@ -84,7 +87,7 @@ void st_resident_close(st_context *context) {
         if (tools->has_timers == 0) continue;
         const st_backend *backend = backend_at(context, position);
         const st_gpu_self *gpu = backend->self;
-        for (int i = 0; i < PAIR; i++) gpu->calls->close_timer(gpu->device, &tools->timers[i]);
+        for (int i = 0; i < ST_SIDES_OF_PAIR; i++) gpu->calls->close_timer(gpu->device, &tools->timers[i]);
         for (int i = 0; i < SCRATCH_CLASSES; i++)
             if (tools->scratch[i] != NULL) backend->memory->destroy(backend->self, tools->scratch[i]);
     }
@@ -100,7 +103,7 @@ static int open_timers(const st_context *context, const st_gpu_self *gpu, trial_
     if (tools->has_timers != 0) return tools->has_timers > 0;
     st_status status = gpu->calls->open(gpu->device, &opened);
     if (status == ST_OK && opened.breaks_captures) status = st_fail(ST_E_UNSUPPORTED, "it needs a ROCm that is known to be newer than 7.2");
-    for (int i = 0; i < PAIR && status == ST_OK; i++) status = gpu->calls->open_timer(gpu->device, &tools->timers[i]);
+    for (int i = 0; i < ST_SIDES_OF_PAIR && status == ST_OK; i++) status = gpu->calls->open_timer(gpu->device, &tools->timers[i]);
     if (status != ST_OK) st_learning_warn(context, "no learning from data on the GPU", st_last_message());
     tools->has_timers = status == ST_OK ? 1 : -1;
     return status == ST_OK;
@@ -219,32 +222,41 @@ static const alternative *find(const st_context *context, const st_resident_call
     return NULL;
 }
 
+/* Returns 0 if the GPU has not finished the pair. */
+static int report_pair(const st_context *context, timed_pair *pair) {
+    const st_gpu_self *gpu = backend_at(context, pair->position)->self;
+    st_gpu_timer *timers = context->resident->tools[pair->position].timers;
+    for (; pair->read_count < ST_SIDES_OF_PAIR; pair->read_count++) {
+        const int side = (pair->turn.first + pair->read_count) % ST_SIDES_OF_PAIR;
+        if (!gpu->calls->read_timer(gpu->device, &timers[side], &pair->ns[side])) return 0;
+    }
+
+    const int is_timed = pair->ns[ST_RUNNER] > 0 && pair->ns[ST_CHALLENGER] > 0;
+    pair->turn.lost_ns = pair->ns[ST_RUNNER] + pair->ns[ST_CHALLENGER];
+    st_learner_paired(context->learner, &pair->turn, &pair->request, is_timed ? pair->ns : NULL);
+    return 1;
+}
+
 static void poll_timers(const st_context *context, const st_resident_call *call) {
     st_resident_tuning *self = context->resident;
     if (pthread_mutex_trylock(&self->lock) != 0) return;
-    const int is_due = ++self->polls == CALLS_PER_POLL;
-    if (is_due) self->polls = 0;
-    for (; is_due && self->reported < self->begun && !is_capturing(context, call); self->reported++) {
-        const timed_run *run = &self->runs[self->reported];
-        const st_gpu_self *gpu = backend_at(context, run->position)->self;
-        double ns;
-        if (!gpu->calls->read_timer(gpu->device, &self->tools[run->position].timers[self->reported], &ns)) break;
-        (void)st_learner_end(context->learner, &run->turn, ns);
-    }
-    if (self->reported == self->begun) self->begun = self->reported = 0;
+    self->polls = (self->polls + 1) % CALLS_PER_POLL;
+    if (self->polls == 0 && self->has_pair && !is_capturing(context, call) && report_pair(context, &self->pair)) self->has_pair = 0;
     pthread_mutex_unlock(&self->lock);
 }
 
-/* Fills *launch with the call's own plan, or the turn's if that is ready. Returns 0 if it is not. */
-static int choose(const st_context *context, st_resident_call *call, st_turn *turn, int is_trial, st_resident_launch *launch) {
+/* Fills *launch with a Choice if that is ready, and otherwise with the call's own plan. Returns 0 if it is not ready. */
+static int choose(const st_context *context, st_resident_call *call, const st_turn *turn, const st_choice *choice, int is_trial,
+                  st_resident_launch *launch) {
     *launch = (st_resident_launch){.plan = call->plan};
-    if (st_choice_same(&turn->choice, &call->plan->choice)) return 1;
-    const alternative *found = find(context, call, &turn->choice);
+    if (st_choice_same(choice, &call->plan->choice)) return 1;
+    const alternative *found = find(context, call, choice);
     if (found == NULL) return 0;
     const int32_t outcome = found->outcome;
     if (outcome != ST_CHECK_SAME) { /* the learner has only heard that it passed for another shape */
-        turn->challenger = turn->choice;
-        if (is_trial || outcome == ST_CHECK_DIFFERENT) st_learner_checked(context->learner, turn, 0, 0, outcome);
+        st_turn check = *turn;
+        check.sides[ST_CHALLENGER] = *choice;
+        if (is_trial || outcome == ST_CHECK_DIFFERENT) st_learner_checked(context->learner, &check, 0, 0, outcome);
         return 0;
     }
     if (found->scratch_bytes > call->scratch_bytes) {
@@ -257,27 +269,38 @@ static int choose(const st_context *context, st_resident_call *call, st_turn *tu
     return 1;
 }
 
-/* Launches one run of a pair. Returns 0 if it cannot, or if that fails. */
-static int launch_timed(const st_context *context, st_resident_call *call, st_turn *turn) {
+/* Launches the answer, which warms the caches, and then both sides with their timers. Returns 0 if a launch fails. */
+static int launch_sides(const st_resident_call *call, const st_turn *turn, st_resident_launch *launches, st_gpu_timer *timers) {
+    if (call->launch(call, &launches[turn->pays ? ST_CHALLENGER : ST_RUNNER]) != ST_OK) return 0;
+    for (int i = 0; i < ST_SIDES_OF_PAIR; i++) {
+        const int side = (turn->first + i) % ST_SIDES_OF_PAIR;
+        timers[side].is_started = 0;
+        launches[side].timer = &timers[side];
+        if (call->launch(call, &launches[side]) != ST_OK) return 0;
+    }
+    return 1;
+}
+
+/* Answers a call and launches its pair. Returns 0 if it cannot, or if that fails; the call then still needs its answer. */
+static int launch_pair(const st_context *context, st_resident_call *call, const st_turn *turn) {
     st_resident_tuning *self = context->resident;
     trial_tools *tools = &self->tools[call->position];
-    st_resident_launch launch;
-    if (!choose(context, call, turn, !st_choice_same(&turn->choice, &turn->runner), &launch) || tools->has_timers <= 0) return 0;
-    if (is_capturing(context, call) || pthread_mutex_trylock(&self->lock) != 0) return 0;
-    const int32_t at = self->begun;
-    int is_launched = at == 0 || (at == 1 && self->runs[0].turn.number == turn->number);
+    st_resident_launch launches[ST_SIDES_OF_PAIR];
+    for (int side = 0; side < ST_SIDES_OF_PAIR; side++)
+        if (!choose(context, call, turn, &turn->sides[side], side == ST_CHALLENGER, &launches[side])) return 0;
+    if (tools->has_timers <= 0 || self->has_pair || is_capturing(context, call) || pthread_mutex_trylock(&self->lock) != 0) return 0;
+
+    const int is_launched = !self->has_pair && launch_sides(call, turn, launches, tools->timers);
     if (is_launched) {
-        launch.timer = &tools->timers[at];
-        launch.timer->is_started = 0;
-        is_launched = call->launch(call, &launch) == ST_OK;
+        self->pair = (timed_pair){.turn = *turn, .request = call->plan->request, .position = call->position};
+        self->has_pair = 1;
     }
-    if (is_launched) self->runs[self->begun++] = (timed_run){*turn, call->position};
     pthread_mutex_unlock(&self->lock);
     return is_launched;
 }
 
 static void report_check(const st_context *context, const st_resident_call *call, const st_turn *turn) {
-    const alternative *found = find(context, call, &turn->challenger);
+    const alternative *found = find(context, call, &turn->sides[ST_CHALLENGER]);
     if (found != NULL || context->resident->count == MAX_ALTERNATIVES)
         st_learner_checked(context->learner, turn, 0, 0, found != NULL ? found->outcome : ST_CHECK_FAILED);
 }
@@ -288,16 +311,16 @@ st_status st_resident_run(const st_context *context, st_resident_call *call) {
     st_resident_launch launch = own;
     st_turn turn;
     if (context->resident->forks != st_forks() || !st_is_gpu(plan->caps.backend) || !st_is_learnable(plan)) return call->launch(call, &own);
-    if (context->resident->begun > 0) poll_timers(context, call);
+    if (context->resident->has_pair) poll_timers(context, call);
+
     st_learner_begin(context->learner, plan, call->position, st_form_of(&plan->request, call->has_lengths) | ST_FORM_RESIDENT, &turn);
     if (turn.role == ST_TURN_CHECK) report_check(context, call, &turn);
     if (turn.role == ST_TURN_PAIR) {
-        if (launch_timed(context, call, &turn)) return ST_OK;
-        (void)st_learner_end(context->learner, &turn, 0);
-        turn.choice = turn.runner;
-        turn.has_choice = 1;
+        if (launch_pair(context, call, &turn)) return ST_OK;
+        st_learner_paired(context->learner, &turn, NULL, NULL);
     }
-    if (turn.has_choice) (void)choose(context, call, &turn, 0, &launch);
+
+    if (turn.has_choice) (void)choose(context, call, &turn, &turn.choice, 0, &launch);
     const st_status status = call->launch(call, &launch);
     return status == ST_OK || launch.plan == plan ? status : call->launch(call, &own);
 }

@@ -29,6 +29,7 @@ typedef struct st_resident_call {
     void *stream;
     uint64_t scratch_bytes;        /* what the call has */
     uint64_t wanted_scratch_bytes; /* out: what a learned plan would need, if that is more */
+    /* May be called several times for one call. The last launch is the one that the caller waits for. */
     st_status (*launch)(const struct st_resident_call *call, const st_resident_launch *launch);
 } st_resident_call;
 

@@ -91,7 +91,7 @@ st_status st_learned_undo(const st_host *host, int64_t line) {
     if (!search.found) return st_fail(ST_E_ARGUMENT, "line: %lld of heur.kdsl has no active learned rule", (long long)line);
     const st_rule_edit edit = {.undo = &search.rule.bucket};
     const int64_t now = (int64_t)time(NULL);
-    status = st_rule_file_edit(&resolved, &edit, &learning.limits, now, &outcome);
+    status = st_rule_file_edit(&resolved, &edit, 1, &learning.limits, now, &outcome);
     if (status == ST_OK && outcome == ST_EDIT_BUSY) return st_fail(ST_E_STATE, "another program is writing heur.kdsl; try again");
     return status == ST_OK ? st_log_event(now, ST_EVENT_UNDONE, &search.rule) : status;
 }
@@ -112,11 +112,19 @@ static void take(void *argument, const st_observation *pair) {
     st_arm *arm;
     all->pairs++;
     if (all->status == ST_OK) all->status = st_arms_add(&all->arms, pair, &arm);
-    if (all->status != ST_OK || arm == NULL || arm->decided != 0) return;
+    if (all->status != ST_OK || arm == NULL) return;
+    st_evidence_add(&arm->reported, pair->incumbent_ns, pair->challenger_ns);
+    if (arm->decided > 0) return;
+
+    /* A loser gets another trial after the cooldown, and may win that. */
     const st_evidence_rules needs = {
         .least_pairs = all->rules.least_pairs, .least_gain = all->rules.least_gain, .challengers = st_arms_tried(&all->arms, &arm->bucket)};
     const int verdict = st_evidence_judge(&arm->evidence, &needs);
-    if (verdict != ST_EVIDENCE_OPEN) arm->decided = verdict == ST_EVIDENCE_ADOPT ? all->pairs : -all->pairs;
+    if (verdict == ST_EVIDENCE_DROP) arm->decided = -all->pairs;
+    if (verdict == ST_EVIDENCE_ADOPT) {
+        arm->decided = all->pairs;
+        arm->reported = arm->evidence;
+    }
 }
 
 /* Returns the available device whose key matches the arm's bucket, and stores its index in *position. Returns NULL if there is none. */
@@ -157,14 +165,14 @@ static st_status conclude(const replay *all, const st_arm *arm, int apply, char 
         snprintf(why, ST_MESSAGE_BYTES, "its device is not present, or its kernels have changed");
         return ST_OK;
     }
-    st_learned_line line = {.bucket = arm->bucket, .learned = now, .pairs = arm->evidence.pairs, .gain = trials->gain, .bet = trials->bet};
+    st_learned_line line = {.bucket = arm->bucket, .learned = now, .pairs = arm->reported.pairs, .gain = trials->gain, .bet = trials->bet};
     const st_sources sources = sources_for(all->context, arm, position);
-    st_status status =
-        st_rule_weigh(device, &device->info.caps, &sources, arm->requests, arm->request_count, &arm->challenger, &arm->incumbent, &line);
+    const st_rule_scope scope = {arm->requests, arm->request_count, arm->request_count};
+    st_status status = st_rule_weigh(device, &device->info.caps, &sources, &scope, &arm->challenger, &arm->incumbent, &line);
     if (status == ST_OK) {
         st_learned_write(&line, text);
         trials->rule = text;
-        if (apply) status = st_rule_file_edit(&all->host, &(st_rule_edit){.add = &line}, &all->rules.limits, now, &outcome);
+        if (apply) status = st_rule_file_edit(&all->host, &(st_rule_edit){.add = &line}, 1, &all->rules.limits, now, &outcome);
         trials->written = apply && status == ST_OK && outcome == ST_EDIT_DONE;
         if (trials->written) status = st_log_event(now, ST_EVENT_LEARNED, &line);
         trials->why = refusals[outcome];
@@ -233,10 +241,10 @@ static st_status replay_log(st_context *context, const char *path, int32_t apply
                             .where = st_learned_for_of(&arm->bucket),
                             .incumbent = arm->incumbent,
                             .challenger = arm->challenger,
-                            .pairs = arm->evidence.pairs,
-                            .wins = arm->evidence.wins,
-                            .gain = st_evidence_gain(&arm->evidence),
-                            .bet = st_evidence_bet(arm->evidence.pairs, arm->evidence.wins),
+                            .pairs = arm->reported.pairs,
+                            .wins = arm->reported.wins,
+                            .gain = st_evidence_gain(&arm->reported),
+                            .bet = st_evidence_bet(arm->reported.pairs, arm->reported.wins),
                             .outcome = decided > 0   ? ST_TRIALS_WON
                                        : decided < 0 ? ST_TRIALS_LOST
                                                      : ST_TRIALS_OPEN,

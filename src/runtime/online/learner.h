@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * learner.h - the online autotuner. Occasionally, two real calls with the same request are timed as a pair: one runs the bucket's current
- * plan (the runner), and one runs a challenger. A challenger that wins with statistical significance is adopted and saved as a rule.
+ * learner.h - the online autotuner. Occasionally, after a call has been answered, two plans are timed on its input in random order: the
+ * current plan (the runner) and a challenger. That is a *pair*. A challenger that wins with statistical significance is adopted and saved
+ * as a rule. Different calls are never compared, because their inputs may differ more than two plans do.
  *
- * Trials are limited to a share of the calls and of their time, except those that are expected to save time (trial_order.h).
+ * Trials are limited to a share of the calls' time, except those that are expected to save time (trial_order.h).
  *
  * Before a CPU selection plan is adopted, the background thread checks it on other kinds of data. Afterward, calls are watched, and the
  * rule is withdrawn as soon as it proves slower (slowdown_watch.h).
@@ -12,8 +13,9 @@
  *
  * Timings can also be shared with other machines through Redis, with or without trials.
  *
- * Calls only ask which plan to run and report their time. They never block or do I/O. One background thread picks the challengers, and
- * writes the log and the rules. In a forked child the learner is inactive, and uses neither its thread nor its lock.
+ * Calls only ask which plan to run and report their time. They do no I/O, and wait for the learner's lock only to report a trial. One
+ * background thread picks the challengers, and writes the log and the rules. In a forked child the learner is inactive, and uses neither
+ * its thread nor its lock.
  */
 #ifndef ST_ONLINE_LEARNER_H
 #define ST_ONLINE_LEARNER_H
@@ -37,8 +39,9 @@ typedef struct st_learning {
 enum { ST_SETBACK_BYTES = 320 };
 
 /*
- * Checks that a winner is safe to adopt for its whole bucket. `unlearned` is the Choice without a learned rule. Writes "" to `reason` if it
- * is, and else why not. Runs in the learner's thread, and should give up once st_is_stopped returns nonzero.
+ * Checks that a winner is safe to adopt for its whole bucket. `unlearned` is the Choice without a learned rule, or the runner if that
+ * Choice is far slower. Writes "" to `reason` if it is safe, and else why not. Runs in the learner's thread, and should give up once
+ * st_is_stopped returns nonzero.
  */
 typedef void (*st_winner_check)(void *user, const st_plan *winner, const st_choice *unlearned, char reason[ST_SETBACK_BYTES]);
 
@@ -72,26 +75,30 @@ void st_learner_add_devices(st_learner *learner, int32_t count);
 const st_learner_setup *st_learner_setup_of(const st_learner *learner);
 
 /*
- * The role of a call. PAIR: it is timed as one of a pair. CHECK: the challenger then runs into separate memory, and the results are
- * compared. BESIDE replaces PAIR for FFTs, whose Choices round differently: the call runs as planned, and `choice` then runs into separate
- * memory.
+ * What follows a call, on its input. CHECK: the challenger runs into separate memory, and the results are compared. PAIR: the runner and
+ * the challenger are both timed.
  */
-enum { ST_TURN_PLAIN = 0, ST_TURN_PAIR, ST_TURN_CHECK, ST_TURN_BESIDE };
+enum { ST_TURN_PLAIN = 0, ST_TURN_PAIR, ST_TURN_CHECK };
+
+/* The two sides of a trial or an audit. An audit's challenger is the plan without the learned rule. */
+enum { ST_RUNNER = 0, ST_CHALLENGER, ST_SIDES_OF_PAIR };
 
 typedef struct st_turn {
     int32_t role;
-    int32_t has_choice; /* 1: `choice` replaces the plan's, or runs after the call for an FFT */
+    int32_t has_choice; /* 1: `choice` answers the call instead of the plan's */
     st_choice choice;
-    st_choice challenger;     /* CHECK */
-    st_choice runner;         /* PAIR: for a call that cannot take part after all */
-    int64_t time_counts;      /* how many calls this timing represents; 0: no timing needed */
-    int32_t is_told;          /* also report the time to st_learner_tell */
-    double lost_ns;           /* total overhead of an FFT trial, set by the engine */
-    uint32_t contest, number; /* private to the learner */
-    int32_t is_on_credit;     /* private to the learner */
-    int32_t is_watched;       /* the call runs a learned plan, and may be audited */
-    st_choice unlearned;      /* if watched: the baseline of an audit */
-    st_audit audit;           /* private to the learner */
+    st_choice sides[ST_SIDES_OF_PAIR];
+    int32_t first;       /* the side that the next pair times first */
+    int32_t pays;        /* in a trial: the challenger is expected to be clearly faster */
+    int64_t time_counts; /* how many calls this timing represents; 0: no timing needed */
+    int32_t is_told;     /* also report the time to st_learner_tell */
+    int32_t is_watched;  /* the call runs a learned plan, and may be audited */
+    double lost_ns;      /* the time that the trial has added to the call, set by the engine */
+    /* The rest is private to the learner. */
+    struct st_contest_entry *entry;
+    int32_t is_on_credit;
+    int32_t has_missed_lock; /* for tests, which repeat such a call */
+    st_audit audit;
 } st_turn;
 
 /* Beside the flags of call_form.h: the call is resident. It is timed only in pairs, and never watched. */
@@ -104,13 +111,19 @@ void st_learner_begin(st_learner *learner, const st_plan *plan, int32_t position
 void st_learner_ask(st_learner *learner);
 
 /* Call afterward if the call was timed. Pass ns = 0 if it failed or ran a different plan. Returns 1 if the call is to be audited. */
-int st_learner_end(st_learner *learner, const st_turn *turn, double ns);
+int st_learner_end(st_learner *learner, st_turn *turn, double ns);
 
-/*
- * Reports one pair of an audit: the times of the call's plan and of turn->unlearned on the call's input, or 0 if a run failed. Returns 1 if
- * another pair is needed.
- */
-int st_learner_audited(st_learner *learner, st_turn *turn, double learned_ns, double unlearned_ns);
+/* Runs turn->sides[side], and returns its time in nanoseconds, or 0 if it failed. */
+typedef double (*st_side_timer)(void *user, int side);
+
+/* Times both sides in the turn's order. Returns 0 if a run failed. The call's own time is no substitute, because its input may be cold. */
+int st_time_pair(const st_turn *turn, st_side_timer time_side, void *user, double ns[ST_SIDES_OF_PAIR]);
+
+/* Must end every PAIR turn. `ns` has the times for `request`, both above 0. It is NULL if the pair failed or did not run. */
+void st_learner_paired(st_learner *learner, const st_turn *turn, const st_rank_request *request, const double ns[ST_SIDES_OF_PAIR]);
+
+/* Reports one pair of an audit, with times above 0. Returns 1 if another pair is needed. */
+int st_learner_audited(st_learner *learner, st_turn *turn, const double ns[ST_SIDES_OF_PAIR]);
 
 /* What the learner has made of a plan in this process. */
 typedef struct st_learner_view {
@@ -122,9 +135,6 @@ typedef struct st_learner_view {
 
 /* Returns 0 if the learner does not handle the plan, which is as for st_learner_begin. Thread-safe. */
 int st_learner_look(st_learner *learner, const st_plan *plan, int32_t position, int32_t form, st_learner_view *view);
-
-/* Call after the extra run of a BESIDE turn. Pass ns = 0 if it failed. */
-void st_learner_end_beside(st_learner *learner, const st_turn *turn, double ns);
 
 /* Reports a successful run and the plan it used, for sharing with other machines. Thread-safe and non-blocking. */
 void st_learner_tell(st_learner *learner, const st_plan *plan, int32_t position, int has_lengths, double ns);
@@ -143,7 +153,7 @@ static inline int st_is_same_request(const st_rank_request *a, const st_rank_req
            a->order == b->order && a->outputs == b->outputs && a->index_dtype == b->index_dtype;
 }
 
-/* Such a challenger is dropped after its check. */
-static inline int st_is_far_slower(double challenger_ns, double runner_ns) { return challenger_ns > 3 * runner_ns; }
+/* Such a challenger is dropped after its check, and a rule that picks such a plan gets a warning. */
+static inline int st_is_far_slower(double ns, double other_ns) { return ns > 3 * other_ns; }
 
 #endif

@@ -85,14 +85,11 @@ typedef struct hint_list {
 } hint_list;
 
 static int has_contest(const st_learner *learner, const st_shared_wish *hint) {
-    for (int32_t i = 0; i < ST_CONTESTS; i++) {
-        const st_contest *one = &learner->contests[i];
-        const int32_t kind = one->kind | (one->form & ST_FORM_FLAGS);
-        if (one->state != ST_CONTEST_FREE && one->position == hint->position && kind == hint->kind && one->bytes == hint->bytes &&
-            one->threads == hint->threads && one->rows == hint->rows && one->cols == hint->cols && one->kept == hint->kept)
-            return 1;
-    }
-    return 0;
+    const int32_t form = hint->kind & ST_FORM_FLAGS;
+    st_contest_key key = {hint->position, form, hint->kind - form, hint->bytes, hint->threads, hint->rows, hint->cols, hint->kept};
+    if (st_contests_next(&learner->contests, &key, NULL) != NULL) return 1;
+    key.form |= ST_FORM_RESIDENT;
+    return st_contests_next(&learner->contests, &key, NULL) != NULL;
 }
 
 static int has_evidence(const st_learner *learner, const st_arms *arms, const st_shared_wish *hint) {
@@ -101,9 +98,7 @@ static int has_evidence(const st_learner *learner, const st_arms *arms, const st
     memcpy(&bucket, &hint->kind, 6 * sizeof(int32_t));
     st_own_device_key(&learner->setup.registry->items[hint->position], hint->kind, bucket.device);
     bucket.kind &= ~ST_FORM_FLAGS;
-    for (size_t i = 0; i < arms->count; i++)
-        if (st_bucket_compare(&arms->items[i].bucket, &bucket) == 0) return 1;
-    return 0;
+    return st_arms_next(arms, &bucket, NULL) != NULL;
 }
 
 /*
@@ -186,7 +181,7 @@ int32_t st_peer_recommendations_for(const st_learner *learner, const st_contest 
     winner winners[MOST_WINNERS];
     int32_t count = 0, first = 0, next, found = 0;
     if (learner->unison == NULL) return 0;
-    const st_tally key = st_tally_of(&contest->plan, contest->position, st_contest_has_lengths(contest));
+    const st_tally key = st_tally_of(&contest->plan, contest->key.position, st_contest_has_lengths(contest));
     const st_tally *fetched = st_redis_sync_heard(learner->unison, &count, NULL);
     while (first < count && st_tally_compare_buckets(&fetched[first], &key) != 0) first++;
     const int32_t won = first < count ? find_winners(fetched, count, first, &next, winners) : 0;

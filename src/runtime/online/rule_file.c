@@ -29,11 +29,16 @@ static st_status is_as_read(const st_host *host, const void *text, size_t count,
     return status;
 }
 
+static void mark_busy(int *outcomes, size_t count) {
+    for (size_t i = 0; i < count; i++) outcomes[i] = ST_EDIT_BUSY;
+}
+
 /*
  * Makes one attempt to read, edit and replace the file. If another writer changed the file in the meantime, leaves it untouched and sets
- * *outcome to ST_EDIT_BUSY.
+ * the outcomes to ST_EDIT_BUSY.
  */
-static st_status edit_once(const st_host *host, const st_rule_edit *edit, const st_rule_limits *limits, int64_t now, int *outcome) {
+static st_status edit_once(const st_host *host, const st_rule_edit *edits, size_t edit_count, const st_rule_limits *limits, int64_t now,
+                           int *outcomes) {
     char path[ST_STATE_PATH_BYTES], *changed = NULL;
     void *text;
     size_t size, count, changed_size = 0, length = 0;
@@ -41,7 +46,8 @@ static st_status edit_once(const st_host *host, const st_rule_edit *edit, const 
     st_whole_file whole;
     st_status status = read_now(host, path, &text, &size, &count);
     if (status == ST_OK)
-        status = st_rule_text_edit(host, text != NULL ? text : "", count, edit, limits, now, outcome, &changed, &changed_size, &length);
+        status = st_rule_text_edit(host, text != NULL ? text : "", count, edits, edit_count, limits, now, outcomes, &changed, &changed_size,
+                                   &length);
     if (status == ST_OK && changed != NULL && (status = st_whole_file_create(host, path, 0, &whole)) == ST_OK) {
         status = st_whole_file_write(&whole, 0, changed, length);
         if (status == ST_OK) status = is_as_read(host, text, count, &same);
@@ -50,23 +56,25 @@ static st_status edit_once(const st_host *host, const st_rule_edit *edit, const 
         else
             st_whole_file_discard(host, &whole);
     }
-    if (!same) *outcome = ST_EDIT_BUSY;
+    if (!same) mark_busy(outcomes, edit_count);
     st_release(host, changed, changed_size);
     st_release(host, text, size);
     return status;
 }
 
-st_status st_rule_file_edit(const st_host *host, const st_rule_edit *edit, const st_rule_limits *limits, int64_t now, int *outcome) {
+st_status st_rule_file_edit(const st_host *host, const st_rule_edit *edits, size_t count, const st_rule_limits *limits, int64_t now,
+                            int *outcomes) {
     char path[ST_STATE_PATH_BYTES], shown[ST_SHOWN_PATH_BYTES];
     int lock;
-    *outcome = ST_EDIT_BUSY;
+    mark_busy(outcomes, count);
     st_status status = st_state_folder_make();
     if (status == ST_OK) status = st_state_path("learning.lock", path);
     if (status != ST_OK) return status;
     const int taken = st_lock_take(path, &lock);
     if (taken == 0) return ST_OK;
     if (taken < 0) return st_fail_system(errno, "%s: cannot lock", st_show_path(shown, path));
-    for (int i = 0; i < TRIES && status == ST_OK && *outcome == ST_EDIT_BUSY; i++) status = edit_once(host, edit, limits, now, outcome);
+    for (int i = 0; i < TRIES && status == ST_OK && outcomes[0] == ST_EDIT_BUSY; i++)
+        status = edit_once(host, edits, count, limits, now, outcomes);
     st_lock_give(lock);
     return status;
 }

@@ -22,7 +22,7 @@ typedef struct st_rule_limits {
 
 enum { ST_LEARNED_FILE_BYTES = 128 << 10 }; /* limit for learned lines: half the maximum program size */
 
-/* The edits to make; NULL members are skipped. Expired rules are always removed. */
+/* A change to the rule of one bucket; NULL members are skipped. Expired rules are always removed. */
 typedef struct st_rule_edit {
     const st_learned_line *add; /* replaces the rule of its bucket */
     const st_bucket *withdraw;  /* removes this bucket's rule */
@@ -39,10 +39,12 @@ enum {
 };
 
 /*
- * Edits heur.kdsl in the current configuration directory, and sets *outcome to an ST_EDIT_* value. `now` is Unix time in seconds. If the
- * hand-written part does not compile, returns ST_E_FORMAT and leaves the file unchanged. Other errors: ST_E_IO, ST_E_MEMORY, ST_E_STATE.
+ * Applies `count` edits, at least 1, to heur.kdsl in the current configuration directory, in order and with one write. Sets each one's
+ * outcome to an ST_EDIT_* value; if one is BUSY, all are. `now` is Unix time in seconds. If the hand-written part does not compile, returns
+ * ST_E_FORMAT and leaves the file unchanged. Other errors: ST_E_IO, ST_E_MEMORY, ST_E_STATE.
  */
-st_status st_rule_file_edit(const st_host *host, const st_rule_edit *edit, const st_rule_limits *limits, int64_t now, int *outcome);
+st_status st_rule_file_edit(const st_host *host, const st_rule_edit *edits, size_t count, const st_rule_limits *limits, int64_t now,
+                            int *outcomes);
 
 /* Calls `take` for each learned rule in heur.kdsl, including undone ones, in order and with its 1-based line number. */
 st_status st_rule_file_list(const st_host *host, void (*take)(void *user, const st_learned_line *rule, int64_t number), void *user);
@@ -51,7 +53,7 @@ st_status st_rule_file_list(const st_host *host, void (*take)(void *user, const 
  * Like st_rule_file_edit, but in memory, for tests and dry runs. *changed is the new text of *length bytes, or NULL if nothing changed.
  * Free it with st_release and *size.
  */
-st_status st_rule_text_edit(const st_host *host, const char *text, size_t bytes, const st_rule_edit *edit, const st_rule_limits *limits,
-                            int64_t now, int *outcome, char **changed, size_t *size, size_t *length);
+st_status st_rule_text_edit(const st_host *host, const char *text, size_t bytes, const st_rule_edit *edits, size_t count,
+                            const st_rule_limits *limits, int64_t now, int *outcomes, char **changed, size_t *size, size_t *length);
 
 #endif

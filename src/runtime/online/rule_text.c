@@ -37,8 +37,8 @@ typedef struct lines {
  * Splits the text into lines, and parses the learned ones. Every `line` has space for a parsed rule, which makes it large, but even a
  * hand-written program of 4096 statements needs only a few megabytes.
  */
-static st_status split_lines(lines *all, const char *text, size_t bytes) {
-    size_t breaks = 2;
+static st_status split_lines(lines *all, const char *text, size_t bytes, size_t new_lines) {
+    size_t breaks = 1 + new_lines;
     for (size_t i = 0; i < bytes; i++) breaks += text[i] == '\n';
     all->bytes = breaks * (sizeof *all->items + sizeof *all->ages);
     all->items = st_allocate(all->host, all->bytes);
@@ -188,18 +188,24 @@ static st_status settle(const lines *all, size_t gone, char *to, size_t *length)
     return ST_OK;
 }
 
-st_status st_rule_text_edit(const st_host *host, const char *text, size_t bytes, const st_rule_edit *edit, const st_rule_limits *limits,
-                            int64_t now, int *outcome, char **changed, size_t *size, size_t *length) {
+static int apply(lines *all, const st_rule_edit *edit, const st_rule_limits *limits, int64_t now) {
+    int outcome = ST_EDIT_DONE;
+    if (edit->add != NULL) outcome = add(all, edit->add, limits, now);
+    if (edit->withdraw != NULL) outcome = withdraw(all, edit->withdraw, edit->withdrawn);
+    if (edit->undo != NULL) outcome = undo(all, edit->undo, now);
+    return outcome;
+}
+
+st_status st_rule_text_edit(const st_host *host, const char *text, size_t bytes, const st_rule_edit *edits, size_t count,
+                            const st_rule_limits *limits, int64_t now, int *outcomes, char **changed, size_t *size, size_t *length) {
     lines all = {.host = host};
     *changed = NULL;
     *size = *length = 0;
-    *outcome = ST_EDIT_DONE;
-    st_status status = split_lines(&all, text, bytes);
+    for (size_t i = 0; i < count; i++) outcomes[i] = ST_EDIT_DONE;
+    st_status status = split_lines(&all, text, bytes, count);
     if (status != ST_OK) return status;
     expire(&all, limits, now);
-    if (edit->add != NULL) *outcome = add(&all, edit->add, limits, now);
-    if (edit->withdraw != NULL) *outcome = withdraw(&all, edit->withdraw, edit->withdrawn);
-    if (edit->undo != NULL) *outcome = undo(&all, edit->undo, now);
+    for (size_t i = 0; i < count; i++) outcomes[i] = apply(&all, &edits[i], limits, now);
     list_ages(&all);
     const size_t gone = drop_oldest(&all, limits), most = bytes + (all.age_count + 1) * ST_LEARNED_BYTES;
     char *made = st_allocate(host, most);

@@ -61,13 +61,18 @@ int st_evidence_has_lost(const st_evidence *evidence) {
     return st_evidence_bet(evidence->pairs, evidence->pairs - evidence->wins) >= surely_slower;
 }
 
+int st_evidence_is_dropped(const st_evidence *evidence) {
+    const int64_t pairs = evidence->pairs, wins = evidence->wins;
+    if (pairs >= PATIENCE && st_evidence_bet(pairs, wins) < 1) return 1;
+    if (pairs >= CLEAR_LOSS_PAIRS && wins == 0 && evidence->gains <= clear_loss) return 1;
+    return st_evidence_has_lost(evidence);
+}
+
 int st_evidence_judge(const st_evidence *evidence, const st_evidence_rules *rules) {
     const int64_t pairs = evidence->pairs, wins = evidence->wins;
     const double bet = st_evidence_bet(pairs, wins);
     if (pairs >= rules->least_pairs && bet >= surely_faster * (double)rules->challengers && st_evidence_wilson(pairs, wins) > 0.5 &&
         st_evidence_gain(evidence) >= rules->least_gain)
         return ST_EVIDENCE_ADOPT;
-    if (pairs >= PATIENCE && bet < 1) return ST_EVIDENCE_DROP;
-    if (pairs >= CLEAR_LOSS_PAIRS && wins == 0 && evidence->gains <= clear_loss) return ST_EVIDENCE_DROP;
-    return st_evidence_has_lost(evidence) ? ST_EVIDENCE_DROP : ST_EVIDENCE_OPEN;
+    return st_evidence_is_dropped(evidence) ? ST_EVIDENCE_DROP : ST_EVIDENCE_OPEN;
 }

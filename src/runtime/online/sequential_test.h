@@ -2,7 +2,7 @@
 /*
  * sequential_test.h - an anytime-valid sequential sign test of whether one plan is faster than another.
  *
- * In each pair of calls, both plans run once, in random order. If they are equally fast, the challenger wins with probability 1/2,
+ * In each pair, both plans run once on the same input, in random order. If they are equally fast, the challenger wins with probability 1/2,
  * regardless of noise or drift. The test statistic is an e-value: a likelihood ratio against that null hypothesis, mixed over win rates,
  *     e(n, w) = sum over j <= w of C(n+1, j) / ((n+1) C(n, w))      for w wins in n pairs.
  * Its expectation under the null stays 1, so the probability that it ever reaches 100 is at most 1% (Ville 1939; Shafer, "Testing by
@@ -35,6 +35,9 @@ void st_evidence_add(st_evidence *evidence, double incumbent_ns, double challeng
 
 /* Returns an ST_EVIDENCE_* verdict. May be called after every pair. */
 int st_evidence_judge(const st_evidence *evidence, const st_evidence_rules *rules);
+
+/* Whether that verdict is ST_EVIDENCE_DROP, for evidence that does not suffice for adoption. */
+int st_evidence_is_dropped(const st_evidence *evidence);
 
 /* Whether the challenger has lost, with 95% confidence. */
 int st_evidence_has_lost(const st_evidence *evidence);

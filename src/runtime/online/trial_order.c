@@ -22,25 +22,38 @@ enum stage { UNSURVEYED, LEADING, NEW_FAMILY, SECOND_CHANCE, NEW_LONG_SHOT, AHEA
 /* The mean gain counts only if most pairs were won. */
 static double lead_of(const st_evidence *evidence) { return 2 * evidence->wins > evidence->pairs ? st_evidence_gain(evidence) : 0; }
 
-int st_leads_clearly(const st_evidence *evidence) { return lead_of(evidence) >= clear_lead; }
+int st_is_clear_lead(double gain) { return gain >= clear_lead; }
 
-/* Whether a lead was expected and then seen, and has had too few pairs to be given up: an interrupted call can lose one. */
+int st_leads_clearly(const st_evidence *evidence) { return st_is_clear_lead(lead_of(evidence)); }
+
+/* A stalled run loses its pair by far more than a win gains. So a challenger's only loss is left out, once it has won two pairs. */
+static double own_lead(const st_challenger *challenger) {
+    st_evidence evidence = challenger->evidence;
+    if (evidence.wins >= 2 && evidence.pairs == evidence.wins + 1 && challenger->worst_loss > 0) {
+        evidence.pairs--;
+        evidence.gains += challenger->worst_loss;
+    }
+    return lead_of(&evidence);
+}
+
+/* Whether a lead was expected and then seen, and has had too few pairs to be given up: a stalled run can lose one. */
 static int has_early_lead(const st_challenger *challenger) {
-    return challenger->evidence.pairs < SAMPLE_PAIRS && fmin(challenger->prior_gain, challenger->best_gain) >= clear_lead;
+    return challenger->samples < SAMPLE_PAIRS && fmin(challenger->prior_gain, challenger->best_gain) >= clear_lead;
 }
 
 static double expected_gain(const st_challenger *challenger) {
     const st_evidence *evidence = &challenger->evidence;
 
-    /* Pairs that never end, as when calls come too seldom, could not refute a wrong expectation. */
-    if (challenger->has_open_pair) return 0;
+    /* Pairs that keep failing could not refute a wrong expectation. */
+    if (challenger->has_failed_pair) return 0;
     if (has_early_lead(challenger)) return challenger->best_gain;
 
     /* A lead in the log may be out of date, and would take many lost pairs to wear off. */
-    if (evidence->gains < challenger->logged_gains) return 0;
+    const double excused_loss = challenger->samples >= SAMPLE_PAIRS ? challenger->worst_loss : 0;
+    if (evidence->gains + excused_loss < challenger->logged_gains) return 0;
     if (challenger->samples == 0 && challenger->best_gain <= clear_lag) return 0;
 
-    if (evidence->pairs > 0) return lead_of(evidence);
+    if (evidence->pairs > 0) return own_lead(challenger);
     return fmax(challenger->prior_gain, challenger->best_gain);
 }
 
@@ -49,7 +62,7 @@ int st_trial_pays(const st_challenger *challenger, double least_gain) { return e
 static enum stage stage_of(const st_contest *contest, const st_challenger *challenger, int is_surveying, double least_gain) {
     if (is_surveying && challenger->samples < SURVEY_PAIRS) return UNSURVEYED;
     const st_evidence *evidence = &challenger->evidence;
-    const double gain = lead_of(evidence);
+    const double gain = own_lead(challenger);
     const int is_new = evidence->pairs == 0 && (!challenger->is_checked || challenger->best_gain > clear_lag);
     const int is_sampled = evidence->pairs >= SAMPLE_PAIRS;
     const int has_promise =

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* test_learner.c - trials on calls whose times the test makes up: what wins is run, and other trials take few calls and little time. */
+/* test_learner.c - trials on calls whose times the test makes up: what wins is run, and other trials take little time. */
 #define _GNU_SOURCE /* setenv and usleep under -std=c17 */
 #include "deadline.h"
 #include "online/learner.h"
@@ -23,6 +23,7 @@
 #include "online/learner_state.h"
 #include "online/observation.h"
 #include "online/trial_order.h"
+#include "simulated_calls.h"
 #include "spiraltorch/learn.h"
 #include "spiraltorch/plan.h"
 #include "temporary_file.h"
@@ -66,7 +67,7 @@ typedef struct machine {
     st_choice fast;
     int has_fast;
     double fast_ns, slow_ns;
-    int64_t calls, taking_part, checks, fast_ones;
+    int64_t calls, taking_part, fast_ones;
     double all_ns, lost_ns;
 } machine;
 
@@ -83,41 +84,17 @@ static void call(st_learner *learner, machine *here) {
     here->taking_part += turn.role != ST_TURN_PLAIN;
     here->fast_ones += turn.has_choice && here->has_fast && is_same(&turn.choice, &here->fast);
     here->all_ns += ns;
-    if (ns > 1e5) here->lost_ns += ns - 1e5;
     if (turn.time_counts > 0) st_learner_end(learner, &turn, ns);
-    if (turn.role != ST_TURN_CHECK) return;
-    here->checks++;
-    here->all_ns += time_of(here, &turn.challenger);
-    here->lost_ns += time_of(here, &turn.challenger);
-    st_learner_checked(learner, &turn, ns, time_of(here, &turn.challenger), ST_CHECK_SAME);
+    if (turn.role == ST_TURN_PLAIN) return;
+
+    report_trial(learner, &turn, here->plan, time_of(here, &turn.sides[ST_RUNNER]), time_of(here, &turn.sides[ST_CHALLENGER]));
+    if (!turn.pays) here->lost_ns += turn.lost_ns;
 }
 
 /* Calls until the learner's thread has found challengers; they are then known. */
 static const st_contest *open_contest(st_learner *learner, machine *here) {
-    for (int i = 0; i < 10000000; i++) {
-        call(learner, here);
-        const st_contest *found = NULL;
-        pthread_mutex_lock(&learner->mutex);
-        for (int j = 0; j < ST_CONTESTS && found == NULL; j++)
-            if (learner->contests[j].state == ST_CONTEST_ON) found = &learner->contests[j];
-        pthread_mutex_unlock(&learner->mutex);
-        if (found != NULL) return found;
-        if (i % 100 == 99) usleep(1000);
-    }
-    fail_msg("no contest began");
-    return NULL;
-}
-
-/* The thread has nothing left to do: calls never wait for it, and run the plain plan while it looks at the contests. */
-static void wait_for_thread(st_learner *learner) {
-    for (int busy = 1; busy;) {
-        usleep(1000);
-        pthread_mutex_lock(&learner->mutex);
-        busy = learner->pair_count > 0;
-        for (int i = 0; i < ST_CONTESTS; i++)
-            busy |= learner->contests[i].writes != ST_WRITE_NOTHING || learner->contests[i].state == ST_CONTEST_OPENING;
-        pthread_mutex_unlock(&learner->mutex);
-    }
+    ST_WAIT_UNTIL(contest_in_state(learner, ST_CONTEST_ON) != NULL, (call(learner, here), wait_for_tuner(learner)));
+    return &contest_in_state(learner, ST_CONTEST_ON)->contest;
 }
 
 static void what_wins_is_run(void **state) {
@@ -130,9 +107,8 @@ static void what_wins_is_run(void **state) {
     here.has_fast = 1;
     while (here.calls < 100000 && !is_same(&contest->runner, &here.fast)) call(context->learner, &here);
     assert_true(is_same(&contest->runner, &here.fast));
-    assert_true((here.taking_part - 2 * contest->won.pairs) * 10 <= here.calls); /* the winner's pairs save time */
     assert_true(here.lost_ns <= here.all_ns / 50 + 1e5);
-    wait_for_thread(context->learner);
+    wait_for_tuner(context->learner);
     here.calls = here.fast_ones = 0;
     for (int i = 0; i < 1000; i++) call(context->learner, &here);
     assert_int_equal(here.fast_ones, 1000);
@@ -174,19 +150,21 @@ static int64_t calls_until_adoption(st_context *context, int32_t run) {
     if (others < 2) return INT64_MAX;
     memcpy(here.fast, listed[run % others].kernel, sizeof here.fast);
     while (opening.calls < 40) call(learner, &opening); /* the first calls open the contest; the thread's delay is not counted */
-    wait_for_thread(learner);
+    wait_for_tuner(learner);
     const st_contest *contest = open_contest(learner, &opening);
-    int64_t calls = opening.calls, taking_part = opening.taking_part;
+    int64_t calls = opening.calls;
+    double lost_ns = 0;
     for (; calls < 20000 && contest->state == ST_CONTEST_ON; calls++) {
         st_turn turn;
         st_learner_begin(learner, &plan, 0, 0, &turn);
         const double ns = noisy_time_of(&here, turn.has_choice ? &turn.choice : &plan.choice);
-        taking_part += turn.role == ST_TURN_CHECK || (turn.role == ST_TURN_PAIR && !learner->pair.is_exempt);
         st_learner_end(learner, &turn, ns);
-        if (turn.role == ST_TURN_CHECK) st_learner_checked(learner, &turn, ns, noisy_time_of(&here, &turn.challenger), ST_CHECK_SAME);
+        if (turn.role == ST_TURN_PLAIN) continue;
+        const double runner_ns = turn.role == ST_TURN_PAIR ? noisy_time_of(&here, &turn.sides[ST_RUNNER]) : ns;
+        report_trial(learner, &turn, &plan, runner_ns, noisy_time_of(&here, &turn.sides[ST_CHALLENGER]));
+        if (!turn.pays) lost_ns += turn.lost_ns;
     }
-    assert_true(taking_part * 10 <= calls);
-    assert_true(learner->lost_ns <= (double)learner->all_ns / 50 + 3e5);
+    assert_true(lost_ns <= (double)learner->all_ns / 50 + 3e5);
     return strcmp(plan_with(&here, &contest->runner).kernel, here.fast) == 0 ? calls : INT64_MAX;
 }
 
@@ -203,7 +181,7 @@ static void a_faster_family_is_found_within_1000_calls(void **state) {
 /* Both challengers' gains are clipped to the same value. Resident calls prefer the faster one at once. */
 static void clipped_gains_do_not_hide_the_fastest(void **state) {
     (void)state;
-    static st_contest contest = {.form = ST_FORM_RESIDENT, .count = 2};
+    static st_contest contest = {.key.form = ST_FORM_RESIDENT, .count = 2};
     for (int i = 0; i < 2; i++) {
         st_challenger *challenger = &contest.challengers[i];
         *challenger = (st_challenger){.is_checked = 1, .samples = 2, .least_ns = i == 0 ? 2e4 : 5e3};
@@ -225,7 +203,7 @@ static void the_fastest_of_several_much_faster_plans_wins_in_the_end(void **stat
     here.slow_ns = 2e4;
     for (int round = 0; round < 2000 && !is_same(&contest->runner, &here.fast); round++) {
         for (int i = 0; i < 100; i++) call(context->learner, &here);
-        wait_for_thread(context->learner);
+        wait_for_tuner(context->learner);
     }
     assert_true(is_same(&contest->runner, &here.fast));
 }
@@ -240,7 +218,16 @@ static void plans_that_are_as_good_stay(void **state) {
     assert_int_equal(contest->state, ST_CONTEST_RESTING);
 }
 
-/* Requests that come in turns: each has its pairs, though others run between the two calls. */
+static void fewer_than_one_call_in_100_has_a_pair_of_equal_plans(void **state) {
+    st_context *context = *state;
+    const st_plan plan = plan_of(context, 10000);
+    machine here = {.plan = &plan, .slow_ns = 1e5}; /* ties decide nothing, so the trials never end */
+    open_contest(context->learner, &here);
+    while (here.calls < 20000) call(context->learner, &here);
+    assert_in_range(here.taking_part, 80, 110);
+}
+
+/* Requests that come in turns: each has its pairs. */
 static void requests_in_turns(void **state) {
     st_context *context = *state;
     enum { KINDS = 4 };
@@ -253,7 +240,7 @@ static void requests_in_turns(void **state) {
     }
     for (int i = 0; i < 40000; i++) {
         call(context->learner, &here[i % KINDS]);
-        if (i == 200) wait_for_thread(context->learner); /* by now each contest is being opened */
+        if (i == 200) wait_for_tuner(context->learner); /* by now each contest is being opened */
         if (i % 200 == 0) usleep(500);
     }
     for (int i = 0; i < KINDS; i++) assert_true(here[i].taking_part > 20);
@@ -264,17 +251,19 @@ static void a_failed_call_ends_its_pair(void **state) {
     st_learner *learner = context->learner;
     const st_plan plan = plan_of(context, 4096);
     machine here = {.plan = &plan, .slow_ns = 1.1e5};
-    open_contest(learner, &here);
-    for (int failed = 0, i = 0; failed < 5 && i < 100000; i++) {
+    const st_contest *contest = open_contest(learner, &here);
+    int failed = 0;
+    for (int i = 0; failed < 5 && i < 100000; i++) {
         st_turn turn;
         st_learner_begin(learner, &plan, 0, 0, &turn);
-        if (turn.role == ST_TURN_CHECK) st_learner_checked(learner, &turn, 1e5, 1.1e5, ST_CHECK_SAME);
         const int is_pair = turn.role == ST_TURN_PAIR;
         failed += is_pair;
         if (turn.time_counts > 0) st_learner_end(learner, &turn, is_pair ? 0 : 1e5);
-        assert_false(learner->pair.is_open);
+        if (turn.role == ST_TURN_CHECK) report_trial(learner, &turn, &plan, 1e5, 1.1e5);
+        if (is_pair) st_learner_paired(learner, &turn, NULL, NULL);
     }
-    for (int i = 0; i < ST_CONTESTS; i++) assert_int_equal(learner->contests[i].challengers[0].evidence.pairs, 0);
+    assert_int_equal(failed, 5);
+    assert_int_equal(contest->challengers[0].evidence.pairs, 0);
 }
 
 static void a_child_learns_nothing(void **state) {
@@ -358,16 +347,14 @@ static void history_has_the_rule_that_was_withdrawn(void **state) {
     here.fast = contest->challengers[0].choice;
     here.has_fast = 1;
     while (here.calls < 100000 && !is_same(&contest->runner, &here.fast)) call(learner, &here);
-    wait_for_thread(learner);
+    wait_for_tuner(learner);
 
     /* The cooldown is over, and what won has become the slower way. */
     here.fast_ns = 1.5e5;
-    pthread_mutex_lock(&learner->mutex);
-    learner->contests[contest - learner->contests].resume_ns = 0;
-    pthread_mutex_unlock(&learner->mutex);
+    end_cooldowns(learner);
     open_contest(learner, &here);
     for (here.calls = 0; here.calls < 100000 && !is_same(&contest->runner, &plan.choice);) call(learner, &here);
-    wait_for_thread(learner);
+    wait_for_tuner(learner);
     assert_int_equal(st_learned_history(NULL, keep_event, &seen), ST_OK);
     assert_int_equal(seen.count, 2);
     assert_true(seen.events[0] == ST_RULE_LEARNED && seen.events[1] == ST_RULE_WITHDRAWN);
@@ -381,6 +368,7 @@ int main(void) {
         cmocka_unit_test(clipped_gains_do_not_hide_the_fastest),
         cmocka_unit_test_setup_teardown(the_fastest_of_several_much_faster_plans_wins_in_the_end, set_up, tear_down),
         cmocka_unit_test_setup_teardown(plans_that_are_as_good_stay, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(fewer_than_one_call_in_100_has_a_pair_of_equal_plans, set_up, tear_down),
         cmocka_unit_test_setup_teardown(requests_in_turns, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_failed_call_ends_its_pair, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_child_learns_nothing, set_up, tear_down),

@@ -18,13 +18,14 @@
 #include "online/learner_state.h"
 #include "online/trial_order.h"
 #include "redis_server.h"
+#include "simulated_calls.h"
 #include "spiraltorch/spiraltorch.h"
 #include "temporary_file.h"
 
 enum { ROWS = 8, COLS = 16384, K = 64 };
 
 /* One call opens the contest, one has the check, and then come nine pairs. */
-enum { CALLS_TO_ADOPT = 20 };
+enum { CALLS_TO_ADOPT = 11 };
 
 static const char bad_rule[] = "soft(mk, bitonic, 9, topk)\n";
 
@@ -38,7 +39,7 @@ typedef struct machine {
     st_plan plan;
     st_choice favorite;
     double favorite_ns, other_ns, compile_ns;
-    int calls, checks, paired_calls;
+    int calls, checks, pairs, plan_runs;
 } machine;
 
 static machine here;
@@ -76,34 +77,26 @@ static void start(const char *rules) {
     if (rules != NULL) assert_int_equal(st_context_set_rules(here.context, "rules", rules, strlen(rules)), ST_OK);
     here.learner = here.context->learner;
     here.learner->setup.check_winner = NULL; /* it would take real timings */
-    here.calls = here.checks = here.paired_calls = 0;
+    here.calls = here.checks = here.pairs = here.plan_runs = 0;
 
     if (here.has_server) ST_WAIT_UNTIL(atomic_load(&here.learner->meetings) > 0, usleep(200));
     here.plan = plan_of(COLS);
 }
 
-static int is_thread_busy(void) {
-    int is_busy = 0;
-    pthread_mutex_lock(&here.learner->mutex);
-    for (const st_contest *contest = here.learner->contests; contest < here.learner->contests + ST_CONTESTS; contest++)
-        is_busy |= contest->state == ST_CONTEST_OPENING || contest->writes != ST_WRITE_NOTHING;
-    pthread_mutex_unlock(&here.learner->mutex);
-    return is_busy;
-}
-
-/* A call that meets the learner's thread at the mutex takes no part, so it is repeated. Only the learner sets turn.contest. */
+/* A call that meets the learner's thread at the mutex takes no part, so it is repeated. */
 static st_turn begin(const st_plan *plan, int32_t form) {
-    st_turn turn = {.contest = ST_CONTESTS};
+    st_turn turn;
     st_learner_begin(here.learner, plan, 0, form, &turn);
-    while (turn.contest == ST_CONTESTS && plan->predicted_ns >= 20e3) {
+    while (turn.has_missed_lock) {
         atomic_fetch_sub(&here.learner->calls, 1);
         st_learner_begin(here.learner, plan, 0, form, &turn);
     }
-    ST_WAIT_UNTIL(!is_thread_busy(), usleep(200));
+    wait_for_tuner(here.learner);
     return turn;
 }
 
 static double time_of(const st_choice *choice) {
+    here.plan_runs += st_choice_same(choice, &here.plan.choice);
     if (st_choice_same(choice, &here.favorite)) return here.favorite_ns;
     return st_choice_same(choice, &here.plan.choice) ? 1e5 : here.other_ns;
 }
@@ -112,13 +105,14 @@ static void call(void) {
     st_turn turn = begin(&here.plan, 0);
     const double ns = time_of(turn.has_choice ? &turn.choice : &here.plan.choice);
     here.calls++;
-    here.paired_calls += turn.role == ST_TURN_PAIR;
+    here.pairs += turn.role == ST_TURN_PAIR;
     if (turn.time_counts > 0) st_learner_end(here.learner, &turn, ns);
-    if (turn.role != ST_TURN_CHECK) return;
+    if (turn.role == ST_TURN_PLAIN) return;
 
-    here.checks++;
-    turn.lost_ns = here.compile_ns + time_of(&turn.challenger);
-    st_learner_checked(here.learner, &turn, ns, time_of(&turn.challenger), ST_CHECK_SAME);
+    const int is_check = turn.role == ST_TURN_CHECK;
+    here.checks += is_check;
+    turn.lost_ns = is_check ? here.compile_ns : 0;
+    report_trial(here.learner, &turn, &here.plan, is_check ? ns : time_of(&turn.sides[ST_RUNNER]), time_of(&turn.sides[ST_CHALLENGER]));
 }
 
 static st_choice runner(void) {
@@ -129,7 +123,7 @@ static st_choice runner(void) {
 /* Calls until a plan is adopted, but at most `limit` times. Returns the number of calls. */
 static int calls_until_adoption(int limit) {
     for (st_choice now = runner(); here.calls < limit && st_choice_same(&now, &here.plan.choice); now = runner()) call();
-    ST_WAIT_UNTIL(!is_thread_busy(), usleep(200));
+    wait_for_tuner(here.learner);
     return here.calls;
 }
 
@@ -139,7 +133,7 @@ static void a_bad_rule_is_repaired_at_once_however_long_the_check_compiles(void 
     (void)state;
     start(bad_rule);
     assert_int_equal(calls_until_adoption(1000), CALLS_TO_ADOPT);
-    assert_int_equal(atomic_load(&here.learner->taking_part), 0);
+    assert_int_equal(here.plan_runs, CALLS_TO_ADOPT);      /* once in each, since the leader answers a call that has a pair */
     assert_true(here.learner->lost_ns >= here.compile_ns); /* later calls pay for it */
 }
 
@@ -148,7 +142,7 @@ static void short_calls_keep_their_pace(void **state) {
     here.compile_ns = 0;
     start(bad_rule);
     here.plan.predicted_ns = 19e3;
-    assert_in_range(calls_until_adoption(20000), 10 * (CALLS_TO_ADOPT - 1), 19999);
+    assert_in_range(calls_until_adoption(20000), 50 * (CALLS_TO_ADOPT - 1), 19999);
 }
 
 static void a_wrong_model_costs_one_check_and_at_most_one_pair(void **state) {
@@ -156,12 +150,12 @@ static void a_wrong_model_costs_one_check_and_at_most_one_pair(void **state) {
     here.other_ns = 2e5;
     start(bad_rule);
     calls_until_adoption(200);
-    assert_true(here.checks == 1 && here.paired_calls == 0); /* the check shows it */
+    assert_true(here.checks == 1 && here.pairs == 0); /* the check shows it */
 
     here.other_ns = 1.3e5;
     start(bad_rule);
     calls_until_adoption(200);
-    assert_true(here.checks == 1 && here.paired_calls == 2);
+    assert_true(here.checks == 1 && here.pairs == 1);
 }
 
 static void one_interrupted_call_does_not_stop_a_lead_that_the_check_confirmed(void **state) {
@@ -170,9 +164,37 @@ static void one_interrupted_call_does_not_stop_a_lead_that_the_check_confirmed(v
     while (here.checks == 0) call();
     here.other_ns = 1e7;
     call();
-    call();
-    here.other_ns = 0.1e5;
-    assert_int_equal(calls_until_adoption(1000), 2 + 2 * 14); /* 13 wins in 14 pairs pass the test */
+    here.other_ns = 0.5e5;
+    assert_int_equal(calls_until_adoption(1000), 2 + 14); /* 13 wins in 14 pairs pass the test */
+}
+
+/* The model predicts far more than this gain, so the first pairs run at once. The stalled one outweighs several wins. */
+static void one_stalled_run_does_not_delay_a_moderate_gain(void **state) {
+    (void)state;
+    for (int stalled = 0; stalled < 9; stalled++) {
+        st_context_destroy(here.context);
+        here.context = NULL;
+        st_remove_folder(here.folder);
+        start(bad_rule);
+        while (here.checks == 0 || here.pairs < stalled) call();
+        here.other_ns = 8e6;
+        call();
+        here.other_ns = 0.7e5;
+        assert_int_equal(calls_until_adoption(1000), 2 + 14);
+    }
+}
+
+/* The budget must cover the pair, but not the stall. */
+static void one_stalled_run_costs_short_calls_little(void **state) {
+    (void)state;
+    here.compile_ns = 0;
+    start(bad_rule);
+    here.plan.predicted_ns = 19e3;
+    while (here.pairs < 3) call();
+    here.other_ns = 8e7;
+    while (here.pairs < 4) call();
+    here.other_ns = 0.5e5;
+    assert_in_range(calls_until_adoption(20000), 1, 2000);
 }
 
 static void a_restart_recovers_from_the_log(void **state) {
@@ -181,13 +203,13 @@ static void a_restart_recovers_from_the_log(void **state) {
     start(bad_rule);
     calls_until_adoption(1000);
     start(bad_rule);
-    assert_int_equal(calls_until_adoption(1000), 4);
+    assert_int_equal(calls_until_adoption(1000), 3);
 
     /* If the winner has become slower, the pairs in the log do not keep its trials going. */
     here.other_ns = 1.3e5;
     start(bad_rule);
     calls_until_adoption(200);
-    assert_true(here.checks == 1 && here.paired_calls == 2);
+    assert_true(here.checks == 1 && here.pairs == 1);
 }
 
 static void a_default_plan_recovers_from_the_log_too(void **state) {
@@ -198,7 +220,7 @@ static void a_default_plan_recovers_from_the_log_too(void **state) {
     assert_in_range(calls_until_adoption(20000), CALLS_TO_ADOPT, 19999);
     start("");
     ST_WAIT_UNTIL(atomic_load(&here.learner->has_logged_lead), usleep(200));
-    assert_int_equal(calls_until_adoption(1000), 4);
+    assert_int_equal(calls_until_adoption(1000), 3);
 }
 
 static void only_one_check_is_owed(void **state) {
@@ -219,7 +241,8 @@ static void only_one_check_is_owed(void **state) {
     turn = begin(&here.plan, 0);
     assert_int_equal(turn.role, ST_TURN_CHECK);
 
-    /* The next waits until calls have taken 50 times as long. */
+    /* The next waits until calls have taken 50 times as long as this one took, less what its challenger saves a call. */
+    turn.lost_ns = 1e5;
     st_learner_checked(here.learner, &turn, 1e5, 0.5e5, ST_CHECK_SAME);
     for (int i = 0; i < 25; i++) {
         turn = begin(&other, 0);
@@ -250,9 +273,11 @@ static void a_call_without_workspace_for_the_learned_plan_runs_no_check(void **s
     assert_true(buffers.workspace_size < learned_bytes);
 
     /* The contest runs the learned plan, and still expects its challenger to be faster. */
-    st_contest *contest = &here.learner->contests[begin(&here.plan, 0).contest];
+    begin(&here.plan, 0);
+    st_contest_entry *entry = contest_in_state(here.learner, ST_CONTEST_ON);
     pthread_mutex_lock(&here.learner->mutex);
-    contest->runner = learned.choice;
+    entry->contest.runner = learned.choice;
+    st_contest_publish(here.learner, entry);
     pthread_mutex_unlock(&here.learner->mutex);
 
     buffers.workspace = test_malloc((size_t)learned_bytes);
@@ -268,21 +293,23 @@ static void resident_calls_that_wait_for_a_compilation_do_not_count(void **state
     start(bad_rule);
     begin(&here.plan, ST_FORM_RESIDENT);
     for (int i = 0; i < 100; i++) assert_int_equal(begin(&here.plan, ST_FORM_RESIDENT).role, ST_TURN_CHECK);
-    assert_true(atomic_load(&here.learner->taking_part) == 0 && here.learner->lost_ns == 0);
+    assert_true(here.learner->lost_ns == 0);
 
     const st_turn turn = begin(&here.plan, ST_FORM_RESIDENT);
     st_learner_checked(here.learner, &turn, 0, 0, ST_CHECK_SAME);
     assert_int_equal(begin(&here.plan, ST_FORM_RESIDENT).role, ST_TURN_PAIR);
 }
 
-static void a_pair_that_never_ends_is_not_repeated_at_once(void **state) {
+static void a_pair_that_fails_is_not_repeated_at_once(void **state) {
     (void)state;
     start(bad_rule);
     while (here.checks == 0) call();
     const st_turn turn = begin(&here.plan, 0);
     assert_int_equal(turn.role, ST_TURN_PAIR);
-    st_learner_end(here.learner, &turn, 0);
-    assert_int_equal(begin(&here.plan, 0).role, ST_TURN_PLAIN);
+    assert_int_equal(begin(&here.plan, 0).role, ST_TURN_PLAIN); /* one pair at a time */
+    st_learner_paired(here.learner, &turn, NULL, NULL);
+    const st_turn next = begin(&here.plan, 0);
+    assert_true(next.role == ST_TURN_PLAIN && !next.has_choice);
 }
 
 static void a_lead_that_could_not_be_adopted_keeps_the_limits(void **state) {
@@ -367,7 +394,7 @@ static void a_wrong_recommendation_costs_one_check_and_one_pair(void **state) {
     recommend(0);
     start(NULL);
     assert_int_equal(calls_until_adoption(1000), 1000);
-    assert_true(here.checks == 1 && here.paired_calls == 2);
+    assert_true(here.checks == 1 && here.pairs == 1);
 }
 
 static void a_recommendation_that_looks_hopeless_waits(void **state) {
@@ -393,7 +420,7 @@ static void the_planners_proposal_goes_before_a_stale_recommendation(void **stat
 
 static void a_leading_recommendation_spares_resident_calls_the_other_families(void **state) {
     (void)state;
-    static st_contest contest = {.form = ST_FORM_RESIDENT, .count = 3};
+    static st_contest contest = {.key.form = ST_FORM_RESIDENT, .count = 3};
     st_challenger *second = &contest.challengers[1];
     second->samples = 2;
     second->is_recommended = 1;
@@ -430,12 +457,14 @@ int main(void) {
         cmocka_unit_test_setup_teardown(short_calls_keep_their_pace, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_wrong_model_costs_one_check_and_at_most_one_pair, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_interrupted_call_does_not_stop_a_lead_that_the_check_confirmed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(one_stalled_run_does_not_delay_a_moderate_gain, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(one_stalled_run_costs_short_calls_little, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_restart_recovers_from_the_log, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_default_plan_recovers_from_the_log_too, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_one_check_is_owed, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_call_without_workspace_for_the_learned_plan_runs_no_check, set_up, tear_down),
         cmocka_unit_test_setup_teardown(resident_calls_that_wait_for_a_compilation_do_not_count, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_pair_that_never_ends_is_not_repeated_at_once, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_pair_that_fails_is_not_repeated_at_once, set_up, tear_down),
         cmocka_unit_test(a_lead_that_could_not_be_adopted_keeps_the_limits),
         cmocka_unit_test_setup_teardown(a_recommended_plan_is_adopted_by_the_readers_own_pairs, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_wrong_recommendation_costs_one_check_and_one_pair, set_up, tear_down),

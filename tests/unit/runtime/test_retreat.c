@@ -17,6 +17,7 @@
 #include "deadline.h"
 #include "engine/context_state.h"
 #include "online/learner_state.h"
+#include "simulated_calls.h"
 #include "spiraltorch/learn.h"
 #include "spiraltorch/plan.h"
 #include "spiraltorch/table.h"
@@ -93,21 +94,6 @@ static double time_of(const st_choice *choice) {
     return here.is_noisy ? ns * (1 + 5e-4 * (double)(bits % 1000)) * ((bits >> 32) % 10 == 0 ? 10 : 1) : ns;
 }
 
-static void wait_for_thread(void) {
-    st_learner *learner = here.context->learner;
-    for (;; usleep(200)) {
-        int is_busy = 0;
-        pthread_mutex_lock(&learner->mutex);
-        for (int i = 0; i < ST_CONTESTS; i++) {
-            const st_contest *contest = &learner->contests[i];
-            is_busy |=
-                contest->writes != ST_WRITE_NOTHING || contest->state == ST_CONTEST_OPENING || contest->state == ST_CONTEST_CONFIRMING;
-        }
-        pthread_mutex_unlock(&learner->mutex);
-        if (!is_busy || is_checking) return;
-    }
-}
-
 /* Plays the engine's part in one call. */
 static void call(void) {
     st_learner *learner = here.context->learner;
@@ -118,12 +104,13 @@ static void call(void) {
     here.heap_calls += choice.mkd == ST_MKD_HEAP;
     here.call_ns += ns;
     for (int is_audited = st_learner_end(learner, &turn, ns); is_audited;) {
-        const double learned_ns = time_of(&choice), unlearned_ns = time_of(&turn.unlearned);
-        here.audit_ns += learned_ns + unlearned_ns;
-        is_audited = st_learner_audited(learner, &turn, learned_ns, unlearned_ns);
+        const double pair[] = {time_of(&turn.sides[ST_RUNNER]), time_of(&turn.sides[ST_CHALLENGER])};
+        here.audit_ns += pair[ST_RUNNER] + pair[ST_CHALLENGER];
+        is_audited = st_learner_audited(learner, &turn, pair);
     }
-    if (turn.role == ST_TURN_CHECK) st_learner_checked(learner, &turn, ns, time_of(&turn.challenger), ST_CHECK_SAME);
-    wait_for_thread();
+    if (turn.role != ST_TURN_PLAIN)
+        report_trial(learner, &turn, &here.plan, time_of(&turn.sides[ST_RUNNER]), time_of(&turn.sides[ST_CHALLENGER]));
+    ST_WAIT_UNTIL(!is_tuner_busy(learner) || is_checking, usleep(200));
 }
 
 /* Returns how many of the calls ran the heap kernel. */
@@ -246,9 +233,8 @@ static void the_engine_audits_real_calls(void **state) {
     static int64_t indices[ROWS * K];
     const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input, .values = values, .indices = indices};
     st_learner *learner = here.context->learner;
-    st_contest *contest = learner->contests;
     learn();
-    while (contest->state == ST_CONTEST_FREE) contest++;
+    st_contest *contest = &learner->contests.newest->contest;
     for (int i = 0; i < ROWS * COLS; i++) input[i] = (float)i;
     int was_audited = 0;
     for (int i = 0; i < 100 && !was_audited; i++) {

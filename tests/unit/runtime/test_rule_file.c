@@ -53,7 +53,7 @@ static char *edited(const char *text, const st_rule_edit *edit, const st_rule_li
     char *changed;
     size_t size, length;
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
-    assert_int_equal(st_rule_text_edit(&host, text, strlen(text), edit, limits, now, &outcome, &changed, &size, &length), ST_OK);
+    assert_int_equal(st_rule_text_edit(&host, text, strlen(text), edit, 1, limits, now, &outcome, &changed, &size, &length), ST_OK);
     assert_int_equal(outcome, wanted);
     char *copy = changed == NULL ? strdup(text) : strndup(changed, length);
     st_release(&host, changed, size);
@@ -191,7 +191,7 @@ static void a_broken_file_is_left_alone(void **state) {
     st_put_file(path, "mk: (1", 6);
     setenv("SPIRALTORCH_HOME", folder, 1);
     assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
-    assert_int_equal(st_rule_file_edit(&host, &(st_rule_edit){.add = &line}, &usual, NOW, &outcome), ST_E_FORMAT);
+    assert_int_equal(st_rule_file_edit(&host, &(st_rule_edit){.add = &line}, 1, &usual, NOW, &outcome), ST_E_FORMAT);
     char *text = st_get_file(path, &bytes);
     assert_string_equal(text, "mk: (1");
     free(text);
@@ -214,7 +214,7 @@ static void write_rules(int writer, volatile int *sure) {
             i++;
             continue;
         }
-        if (st_rule_file_edit(&host, &(st_rule_edit){.add = &line}, &limits, NOW, &outcome) != ST_OK) _exit(1);
+        if (st_rule_file_edit(&host, &(st_rule_edit){.add = &line}, 1, &limits, NOW, &outcome) != ST_OK) _exit(1);
         if (outcome == ST_EDIT_DONE) sure[i] = 1;
     }
     _exit(0);

@@ -22,6 +22,7 @@
 #include "online/peer_recommendations.h"
 #include "rank/call_form.h"
 #include "redis_server.h"
+#include "simulated_calls.h"
 #include "spiraltorch/fft.h"
 #include "spiraltorch/plan.h"
 #include "temporary_file.h"
@@ -240,16 +241,8 @@ static void what_others_found_is_heard(void **state) {
     /* With trials it is the first challenger after the plan's own proposals; and no hint arrives while they are under way. */
     setenv("ST_SELF_REWRITE", "1", 1);
     context = open_context();
-    const st_contest *contest = NULL;
-    for (int i = 0; i < 60000 && contest == NULL; i++) {
-        run(context, 20);
-        usleep(1000);
-        pthread_mutex_lock(&context->learner->mutex);
-        for (int j = 0; j < ST_CONTESTS; j++)
-            if (context->learner->contests[j].state == ST_CONTEST_ON) contest = &context->learner->contests[j];
-        pthread_mutex_unlock(&context->learner->mutex);
-    }
-    assert_non_null(contest);
+    ST_WAIT_UNTIL(contest_in_state(context->learner, ST_CONTEST_ON) != NULL, (run(context, 20), wait_for_tuner(context->learner)));
+    const st_contest *contest = &context->learner->contests.newest->contest;
     int is_there = contest->plan.choice.tile == better.tile;
     for (int i = 0; i < contest->count; i++) is_there |= contest->challengers[i].choice.tile == better.tile;
     assert_true(is_there);
@@ -523,7 +516,7 @@ static st_choice hold_trials(int32_t form) {
         if (turn.has_choice && tried++ == 0) first = turn.choice;
         const double ns = turn.has_choice ? 0.7e5 : 1e5;
         if (turn.time_counts > 0) st_learner_end(learner, &turn, ns);
-        if (turn.role == ST_TURN_CHECK) st_learner_checked(learner, &turn, ns, 0.7e5, ST_CHECK_SAME);
+        if (turn.role != ST_TURN_PLAIN) report_trial(learner, &turn, &plan, 1e5, 0.7e5);
         if (i % 100 == 99) usleep(1000);
     }
     st_context_destroy(context);

@@ -19,6 +19,7 @@
 #include "failing_host.h"
 #include "online/learner_state.h"
 #include "online/observation.h"
+#include "simulated_calls.h"
 #include "temporary_file.h"
 
 static char folder[256];
@@ -62,22 +63,14 @@ static int64_t pairs_of(st_learner *learner, int *alone) {
     int64_t pairs = 0;
     *alone = 0;
     pthread_mutex_lock(&learner->mutex);
-    for (int i = 0; i < ST_CONTESTS; i++) {
-        const st_contest *contest = &learner->contests[i];
-        if (contest->state == ST_CONTEST_FREE) continue;
-        assert_int_equal(contest->kind, ST_FFT);
-        *alone += contest->threads == 1;
+    for (const st_contest_entry *entry = learner->contests.newest; entry != NULL; entry = entry->older) {
+        const st_contest *contest = &entry->contest;
+        assert_int_equal(contest->key.kind, ST_FFT);
+        *alone += contest->key.threads == 1;
         for (int j = 0; j < contest->count; j++) pairs += contest->challengers[j].evidence.pairs;
     }
     pthread_mutex_unlock(&learner->mutex);
     return pairs;
-}
-
-/* On a busy machine, every challenger may be far slower in its check. The contest then rests without any pair. */
-static void end_cooldowns(st_learner *learner) {
-    pthread_mutex_lock(&learner->mutex);
-    for (int i = 0; i < ST_CONTESTS; i++) learner->contests[i].resume_ns = 0;
-    pthread_mutex_unlock(&learner->mutex);
 }
 
 /* Runs until there were some pairs; each run gives what the first gave. */
@@ -88,7 +81,7 @@ static void run_until(st_context *context, int32_t form, int64_t wanted, int *al
     assert_int_equal(st_fft_run(fft, input, first, NULL, 0), ST_OK);
     for (int64_t calls = 0; pairs_of(context->learner, alone) < wanted; calls++) {
         assert_true(calls < 100000);
-        end_cooldowns(context->learner);
+        end_cooldowns(context->learner); /* on a busy machine, every challenger may be far slower in its check */
         for (int i = 0; i < 100; i++) assert_int_equal(st_fft_run(fft, input, output, NULL, 0), ST_OK);
         assert_memory_equal(output, first, sizeof first);
         if (calls % 10 == 9) usleep(100); /* the learner's thread finds challengers */
