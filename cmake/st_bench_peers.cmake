@@ -10,6 +10,9 @@ endif()
 include(CheckCXXCompilerFlag)
 check_cxx_compiler_flag(-march=native ST_CXX_HAS_MARCH_NATIVE)
 
+add_executable(service bench/tuning/service.c)
+target_link_libraries(service PRIVATE spiraltorch_static st_compile m)
+
 if(ST_BUILD_ML)
     foreach(source IN ITEMS deadlines/deadlines learning/mesh_exchange order_statistics/ranks_or_quantiles)
         get_filename_component(benchmark ${source} NAME)
