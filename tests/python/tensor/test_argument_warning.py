@@ -60,6 +60,13 @@ def test_multi_head_attention_names_the_integer_mask(name, rows, need_weights, o
     assert st.allclose(attended(container(mask == 1)), attended(st.tensor(mask) * -1e4), atol=1e-6)
 
 
+def test_multi_head_attention_adds_a_sparse_mask():
+    x, bias = tokens()[0], st.eye(4)
+    arguments = (x, x, x, 2, 1, st.eye(2).repeat(3, 1), None, None, None, False, 0.0, st.eye(2), None)
+    found, expected = (F.multi_head_attention_forward(*arguments, attn_mask=mask)[0] for mask in (bias.to_sparse(), bias))
+    assert st.allclose(found, expected, atol=1e-6)
+
+
 # ---- lost fractions and imaginary parts ---------------------------------------------------------------------------------
 
 WRITES = {

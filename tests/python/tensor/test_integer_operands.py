@@ -102,3 +102,16 @@ def test_other_arrays_take_the_dtype_of_the_tensor():
     assert described(st.tensor([1, 2], dtype=st.int32) @ np.array([3, 4])) == (11, st.int32)
     assert described([3, 4] @ st.tensor([1, 2], dtype=st.int32)) == (11, st.int32)
     assert described(np.array([0.5, 0.25]) @ st.tensor([1.0, 2.0]).half()) == (1, st.float16)
+
+
+@pytest.mark.parametrize(("left", "right", "expected"), [("float64", "float64", st.float64), ("float32", "int64", st.float32),
+                                                         ("int64", "float64", st.float64), ("int32", "int64", st.int32)])
+def test_the_reflected_product_takes_two_arrays(left, right, expected):
+    x, other = np.array([[2], [4]], left), np.array([[1.25, 3]]).astype(right)
+    assert described(st.Tensor.__rmatmul__(x, other)) == ((other @ x).tolist(), expected)
+
+
+def test_a_narrow_factor_is_widened_beside_a_sparse_one():
+    x, sparse = st.tensor([[200]], dtype=st.uint8), st.tensor([[3]], dtype=st.uint8).to_sparse()
+    assert described(F.linear(x, sparse, st.tensor([0.5]))) == ([[600.5]], st.float32)
+    assert described(st.linalg.multi_dot([x, x, sparse.float()])) == ([[120_000]], st.float32)

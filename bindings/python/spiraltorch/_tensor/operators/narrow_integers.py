@@ -24,12 +24,17 @@ def widened(x: _Argument) -> _Argument:
     return typing.cast(_Argument, typing.cast(Tensor, x).long())
 
 
+def _has_narrow_result(*given: typing.Any) -> bool:
+    """Whether arithmetic on these operands gives a narrow dtype. They may be sparse, and those that are None do not count."""
+    dense = [each._values() if getattr(each, "is_sparse", False) else each for each in given if each is not None]
+    return promoted(*dense).name in _NARROW
+
+
 def widened_factor(x: Tensor, other: Operand, *later: Tensor | None) -> Tensor:
     """Return x as int64 if its product with `other` would be narrow, but one of the `later` operands makes the result wide."""
-    if getattr(x, "_kind", "") not in _NARROW or promoted(x, other).name not in _NARROW:
+    if getattr(x, "_kind", "") not in _NARROW or not _has_narrow_result(x, other):
         return x
-    result = promoted(x, other, *(each for each in later if each is not None))
-    return x if result.name in _NARROW else x.long()
+    return x if _has_narrow_result(x, other, *later) else x.long()
 
 
 def never_wraps(function: _Function) -> _Function:

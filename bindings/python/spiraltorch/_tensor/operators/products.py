@@ -6,7 +6,7 @@ import functools
 import typing
 
 from ... import _engine
-from ..._core.dtypes import OF_ARRAYS, float64, numpy, real_array
+from ..._core.dtypes import OF_ARRAYS, dtype, dtype_of, float64, numpy, real_array
 from ..._core.errors import ArgumentError
 from ..._core.grad_mode import tracks_grad
 from .. import ops
@@ -53,15 +53,16 @@ def _matrix_product(a: Tensor, b: Tensor) -> Tensor:
 
 def as_factor(other: typing.Any, x: Tensor) -> Tensor:
     """Return an array or a list as a tensor for a product with x. It takes the dtype of x, but floats beside integers follow NumPy."""
-    if isinstance(other, Tensor) and other.dtype._category > max(x.dtype._category, 1):
+    kind = typing.cast(dtype, dtype_of(x.dtype))  # x is an array too in Tensor.__rmatmul__(array, array)
+    if isinstance(other, Tensor) and other.dtype._category > max(kind._category, 1):
         return other
-    if isinstance(other, Tensor) or x.dtype._category >= 2:
-        return ops._cast(other, x.dtype)
+    if isinstance(other, Tensor) or kind._category >= 2:
+        return ops._cast(other, kind)
 
     array = real_array(other)
     if array.dtype.kind != "f":
-        return ops._wrap(array, x.dtype)
-    return ops._wrap(array, OF_ARRAYS.get(numpy.result_type(x._kind, array.dtype), float64))
+        return ops._wrap(array, kind)
+    return ops._wrap(array, OF_ARRAYS.get(numpy.result_type(kind.name, array.dtype), float64))
 
 
 @op()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 
 from ... import _engine
-from ..._core.dtypes import bool_
+from ..._core.dtypes import bool_, dtype
 from ..._core.errors import ArgumentError, ArgumentWarning, warn_caller
 from ..._core.grad_mode import tracks_grad
 from ..._core.untracked import untracked_number
@@ -157,7 +157,8 @@ def split_heads(x: Tensor, heads: int) -> Tensor:
 
 def _as_bias(name: str, mask: Tensor, query: Tensor) -> Tensor:
     """Return one of multi-head attention's masks as floats to add to the scores."""
-    mask = mask if isinstance(mask, Tensor) else operands((query, mask))[1]
+    if not isinstance(mask.dtype, dtype):  # an array
+        mask = operands((query, mask))[1]
     if mask.dtype is bool_:
         return query.new_zeros(()).where(~mask, -math.inf)
     if mask.dtype._category != 1:
