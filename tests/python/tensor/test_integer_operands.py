@@ -25,6 +25,22 @@ def test_a_difference_neither_wraps_nor_rounds(dtype, low, high):
     assert described(F.mse_loss(x, y, reduction="none")) == ([[(high - low)**2]], st.int64)
 
 
+@pytest.mark.parametrize(("dtype", "low", "high"), [("bool", False, True), ("uint8", 10, 212), ("int32", -2**31, 2**31 - 1),
+                                                    ("int64", 17 * 10**17, 17 * 10**17 + 3)])
+def test_the_mean_squared_error_of_integers(dtype, low, high):
+    found = st.nn.MSELoss()(st.tensor([low, low], dtype=dtype), st.tensor([high, low], dtype=dtype))
+    assert described(found) == (pytest.approx((high - low)**2 / 2), st.float32)
+
+
+@pytest.mark.parametrize("loss", [F.mse_loss, F.binary_cross_entropy_with_logits])
+@pytest.mark.parametrize("dtype", ["bool", "uint8", "int64"])
+def test_a_mean_loss_takes_integer_targets(loss, dtype):
+    x, target = st.tensor([0.5, -2.0], requires_grad=True), st.tensor([1, 0], dtype=dtype)
+    found, expected = loss(x, target), loss(x, target.float())
+    assert described(found) == (pytest.approx(expected.item()), st.float32)
+    assert st.allclose(st.autograd.grad(found, x)[0], st.autograd.grad(expected, x)[0])
+
+
 def test_a_mask_of_bytes_is_a_target():
     found = F.binary_cross_entropy(st.tensor([0.3, 0.2]), target=st.tensor([1, 0], dtype=st.uint8), reduction="none")
     assert found.tolist() == pytest.approx(-np.log([0.3, 0.8]))

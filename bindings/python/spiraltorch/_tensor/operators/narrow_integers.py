@@ -15,6 +15,12 @@ from .primitives import NARROW_RANGES, Operand, promoted
 _Function = typing.TypeVar("_Function", bound=typing.Callable[..., typing.Any])
 _Argument = typing.TypeVar("_Argument")
 _NARROW = frozenset(("bool", *NARROW_RANGES))
+_INTEGERS = _NARROW | {"int64"}
+
+
+def has_integers(x: object) -> bool:
+    """Return whether x is a tensor of integers or bools."""
+    return getattr(x, "_kind", "") in _INTEGERS
 
 
 def widened(x: _Argument) -> _Argument:

@@ -12,7 +12,7 @@ from ..._core.errors import ArgumentError, warn_caller
 from ..._core.untracked import untracked_number
 from ..._tensor import ops
 from ..._tensor.operators.joining import stack
-from ..._tensor.operators.narrow_integers import never_wraps, widened
+from ..._tensor.operators.narrow_integers import has_integers, never_wraps, widened
 from ..._tensor.operators.primitives import elementwise, operands
 from ..._tensor.tensor import Tensor
 from .activations import logsigmoid
@@ -93,6 +93,8 @@ def mse_loss(x: Tensor, target: Tensor, size_average: bool | None = None, reduce
     Different shapes are broadcast, with a warning.
     """
     reduction = reduction_of(reduction, size_average, reduce)
+    if reduction == "mean" and weight is None and (has_integers(x) or has_integers(target)):
+        return ops._as_float(_errors(widened(x), widened(target))).square().mean()  # as floats, the squares cannot wrap around
     if reduction == "mean" and weight is None and x._shape == target._shape and x.numel():
         return ops._run(ops._MEAN_SQUARED_ERROR, x, target)
     if weight is None:  # with a weight, PyTorch accepts narrow integers, and wraps around
@@ -173,11 +175,12 @@ def binary_cross_entropy_with_logits(x: Tensor, target: Tensor, weight: Optional
     `pos_weight` multiplies the term of the positive class.
     """
     reduction = reduction_of(reduction, size_average, reduce)
-    if weight is None and pos_weight is None and reduction == "mean" and x.numel():
+    any_integers = has_integers(x) or has_integers(target)  # the fused operation takes only floats
+    if weight is None and pos_weight is None and reduction == "mean" and x.numel() and not any_integers:
         return ops._run(ops._BINARY_CROSS_ENTROPY, x, target)
     check_target(x, target)
     _check_broadcasts(x, weight=weight, pos_weight=pos_weight)
-    if min(x.dtype._category, target.dtype._category) < 2:  # PyTorch accepts integers only as weights
+    if any_integers:  # PyTorch accepts integers only as weights
         x, target, pos_weight = widened(x), widened(target), widened(pos_weight)
     each = (1 - target) * x - (logsigmoid(x) if pos_weight is None else logsigmoid(x) * ((pos_weight - 1) * target + 1))
     return reduced(each if weight is None else each * weight, reduction)
