@@ -64,3 +64,7 @@ def test_a_result_is_that_of_pytorch_or_of_float64(call):
         np.testing.assert_allclose(found, expected, 1e-4, 1e-4 * abs(expected).max(), err_msg=f"{mix}, rejected: {theirs is None}")
         compared += 1
     assert compared
+
+
+def test_histc_takes_a_tensor_of_pytorch():
+    assert st.histc(torch.tensor([1.0, 2.0, 9.0]), 2).tolist() == [2, 1]

@@ -15,7 +15,7 @@ from ..._inputs.table_defaults import ALL_AXES, LOWER, warn_of_defaults
 from ..._engine import TopK
 from .. import ops, views
 from ..ops import Tensor
-from .narrow_integers import widened
+from .narrow_integers import has_integers, widened
 from .primitives import (
     MAX, Number, Operand, along, as_tensor, computing_dtype, elementwise, float_dtype, operands, positions, promoted, warn_of_truncation,
 )
@@ -400,7 +400,7 @@ def _bin_range(x: Tensor, low: Number, high: Number, margin: float) -> tuple[flo
 
 def _count_dtype(x: Tensor, weight: Tensor | None = None) -> dtype:
     """Return the dtype of a histogram's counts. It is that of x, as in PyTorch, unless that would lose fractions or soon wrap around."""
-    if x.dtype._category > 1:
+    if not has_integers(x):
         return x.dtype
     if weight is not None and weight.dtype._category > 1:
         return computing_dtype(weight.real.dtype)
