@@ -11,7 +11,7 @@ import typing
 
 from .. import _engine
 from .._core import torch_mode
-from .._core.dtypes import int64, numpy, real_array
+from .._core.dtypes import float32, int64, numpy, real_array
 from .._core.grad_mode import no_grad, tracks_grad
 from .._core.masks import unmasked_array
 from . import ops, views
@@ -214,13 +214,22 @@ def _read_parts(x: Tensor, index: object) -> Tensor:
     return _engine.take(*_adjacent(x if basic.count(_ALL) == len(basic) else _basic_index(x, basic), advanced))
 
 
+def _narrowed_for(x: Tensor, value: Tensor) -> Tensor:
+    """Convert a CPU tensor of double precision before it is written to a GPU tensor, since a GPU cannot convert it."""
+    if x.is_cpu or not value.is_cpu or value._kind not in ("float64", "complex128"):
+        return value
+    is_half = x._kind in ("float16", "bfloat16")  # the gradient of a broadcast would be summed in that dtype
+    narrowed: Tensor = value.to(float32 if is_half else x.dtype)
+    return narrowed
+
+
 def _as_value(x: Tensor, value: object, axes: int) -> Tensor | float:
     """Convert an assigned value to a number, or to a tensor on x's device, with at most `axes` axes if it has leading axes of size 1."""
     if not isinstance(value, Tensor):
         if type(value) is float or type(value) is bool or (type(value) is int and -2**63 <= value < 2**63):
             return value
         value = ops._wrap(real_array(value, x.dtype.is_complex), x.dtype)
-    moved: Tensor = to_device(value, x._device)
+    moved: Tensor = to_device(_narrowed_for(x, value), x._device)
     extra = len(moved._shape) - axes
     return moved.reshape(moved._shape[extra:]) if extra > 0 and set(moved._shape[:extra]) == {1} else moved
 

@@ -195,7 +195,8 @@ static int fit_result(st_value **result, int32_t op, const st_py_value *out) {
     if (st_value_view(*result, &dtype, NULL, &view) != ST_OK) return 1;
     if (op != ST_MAP_COPY && category_of(dtype) > category_of(out->dtype)) return 0;
     if (out->is_on_gpu && strcmp(st_value_device(*result), "cpu") == 0) { /* of numbers alone */
-        st_value *numbers = *result;
+        /* A copied number is float64, which a GPU cannot convert. */
+        st_value *numbers = converted(*result, out->dtype);
         *result = st_value_to(numbers, st_value_device(out->value));
         st_value_release(numbers);
     }
