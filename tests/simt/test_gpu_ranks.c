@@ -92,6 +92,86 @@ static void test_quantiles_share_a_run(void **state) {
     st_context_destroy(context);
 }
 
+/* Returns the launches of evenly spaced quantiles of host data, after comparing their bits with the CPU's. */
+static uint64_t launches_of_quantiles(st_context *context, st_quantile_request request, const void *rows) {
+    enum { MAX_QUANTILES = 99, MAX_ROWS = 8 };
+    static double q[MAX_QUANTILES], on_cpu[MAX_ROWS * MAX_QUANTILES], on_gpu[MAX_ROWS * MAX_QUANTILES];
+    for (int64_t i = 0; i < request.count; i++) q[i] = (double)(i + 1) / (double)(request.count + 1);
+    memset(on_cpu, 0, sizeof on_cpu);
+    memset(on_gpu, 0, sizeof on_gpu);
+    request.device = "cpu";
+    assert_fine(st_quantiles(context, &request, rows, q, on_cpu));
+
+    request.device = device;
+    take_counts(&counts);
+    assert_fine(st_quantiles(context, &request, rows, q, on_gpu));
+    take_counts(&counts);
+    assert_memory_equal(on_gpu, on_cpu, sizeof on_cpu);
+    return counts.launches;
+}
+
+/* One run of a sort takes at most three launches for each digit, and as many as a median if it selects first. */
+static void test_percentiles_take_one_run(void **state) {
+    (void)state;
+    enum { ELEMENTS = 1 << 16, PERCENTILES = 99, ONE_RUN = 3 * 4 + 11 };
+    static const struct {
+        int64_t rows, cols;
+        st_dtype dtype;
+        int is_transposed, omits_nan;
+    } cases[] = {{8, 2048, ST_F32, 0, 0}, {2, 32768, ST_F32, 0, 0}, {2, 16384, ST_I32, 1, 0}, {3, 4096, ST_F32, 0, 1}};
+    static float rows[ELEMENTS];
+    st_random random;
+    st_context *context = open_usual();
+    st_random_seed(&random, 6);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        st_quantile_request request;
+        st_quantile_request_init(&request, cases[i].rows, cases[i].cols, PERCENTILES);
+        st_random_fill(&random, cases[i].dtype, ST_DATA_NORMAL, rows, ELEMENTS);
+        request.dtype = cases[i].dtype;
+        if (cases[i].is_transposed) {
+            request.row_stride = 1;
+            request.col_stride = request.rows;
+        }
+        if (cases[i].omits_nan) {
+            request.nan = ST_QUANTILE_NAN_OMITTED;
+            rows[5] = rows[77] = NAN;
+        }
+        assert_in_range(launches_of_quantiles(context, request, rows), 1, ONE_RUN);
+    }
+    st_context_destroy(context);
+}
+
+/* Refuses allocations of the size that `user` points to. */
+static void *refuse_one_size(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
+    return new_size == *(const uint64_t *)user ? NULL : count_allocation(NULL, pointer, old_size, new_size);
+}
+
+static void test_quantiles_take_narrow_windows_if_their_span_does_not_fit(void **state) {
+    (void)state;
+    enum { LENGTH = 2001, QUANTILES = 9, FIRST_RANK = 200 };
+    static int32_t row[LENGTH];
+    uint64_t refused_bytes = UINT64_MAX;
+    const st_host host = {.struct_size = sizeof host, .user = &refused_bytes, .reallocate = refuse_one_size};
+    const st_context_options options = {.struct_size = sizeof options,
+                                        .host = &host,
+                                        .heuristics = ST_HEURISTICS_NONE,
+                                        .wgpu_library = "none",
+                                        .cuda_library = ST_SIMT_LIBRARY,
+                                        .nvrtc_library = ST_SIMT_LIBRARY};
+    st_context *context;
+    st_quantile_request request;
+    assert_fine(st_context_create(&options, &context));
+    for (int i = 0; i < LENGTH; i++) row[i] = i * 7919 % 10007;
+    st_quantile_request_init(&request, 1, LENGTH, QUANTILES);
+    request.dtype = ST_I32;
+    request.method = ST_QUANTILE_NEAREST;
+    assert_int_equal(launches_of_quantiles(context, request, row), 1);
+
+    refused_bytes = (LENGTH - 2 * FIRST_RANK) * sizeof row[0];
+    assert_int_equal(launches_of_quantiles(context, request, row), QUANTILES);
+    st_context_destroy(context);
+}
+
 /* Runs a prepared plan to its end, and sets `counts`. */
 static void count_run(const st_gpu_prepared *prepared, const st_memory_buffers *buffers, st_memory *scratch) {
     take_counts(&counts);
@@ -289,16 +369,27 @@ int main(int argc, char **argv) {
         elements = strtoll(argv[1], NULL, 10);
         cmocka_set_test_filter("test_traffic_*");
     }
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_wide_selections),     cmocka_unit_test_setup_teardown(test_wide_selections, begin_wide_hip, end_wide_hip),
-        cmocka_unit_test(test_shared_windows),      cmocka_unit_test_setup_teardown(test_shared_windows, begin_wide_hip, end_wide_hip),
-        cmocka_unit_test(test_keys_of_two_words),   cmocka_unit_test(test_many_bands),
-        cmocka_unit_test(test_deep_lane_queues),    cmocka_unit_test(test_quantiles_share_a_run),
-        cmocka_unit_test(test_prepared_quantiles),  cmocka_unit_test(test_a_prepared_median_counts_nans_while_it_selects),
-        cmocka_unit_test(test_wide_sorts),          cmocka_unit_test_setup_teardown(test_wide_sorts, begin_wide_hip, end_wide_hip),
-        cmocka_unit_test(test_short_rows),          cmocka_unit_test_setup_teardown(test_short_rows, begin_wide_hip, end_wide_hip),
-        cmocka_unit_test(test_bisected_rows),       cmocka_unit_test_setup_teardown(test_bisected_rows, begin_wide_hip, end_wide_hip),
-        cmocka_unit_test(test_traffic_of_a_median), cmocka_unit_test(test_traffic_of_deciles),
-        cmocka_unit_test(test_traffic_of_a_sort),   cmocka_unit_test(test_traffic_of_a_stack)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_wide_selections),
+                                       cmocka_unit_test_setup_teardown(test_wide_selections, begin_wide_hip, end_wide_hip),
+                                       cmocka_unit_test(test_shared_windows),
+                                       cmocka_unit_test_setup_teardown(test_shared_windows, begin_wide_hip, end_wide_hip),
+                                       cmocka_unit_test(test_keys_of_two_words),
+                                       cmocka_unit_test(test_many_bands),
+                                       cmocka_unit_test(test_deep_lane_queues),
+                                       cmocka_unit_test(test_quantiles_share_a_run),
+                                       cmocka_unit_test(test_prepared_quantiles),
+                                       cmocka_unit_test(test_a_prepared_median_counts_nans_while_it_selects),
+                                       cmocka_unit_test(test_wide_sorts),
+                                       cmocka_unit_test_setup_teardown(test_wide_sorts, begin_wide_hip, end_wide_hip),
+                                       cmocka_unit_test(test_short_rows),
+                                       cmocka_unit_test_setup_teardown(test_short_rows, begin_wide_hip, end_wide_hip),
+                                       cmocka_unit_test(test_bisected_rows),
+                                       cmocka_unit_test_setup_teardown(test_bisected_rows, begin_wide_hip, end_wide_hip),
+                                       cmocka_unit_test(test_traffic_of_a_median),
+                                       cmocka_unit_test(test_traffic_of_deciles),
+                                       cmocka_unit_test(test_traffic_of_a_sort),
+                                       cmocka_unit_test(test_traffic_of_a_stack),
+                                       cmocka_unit_test(test_percentiles_take_one_run),
+                                       cmocka_unit_test(test_quantiles_take_narrow_windows_if_their_span_does_not_fit)};
     return cmocka_run_group_tests(tests, find_more, NULL);
 }

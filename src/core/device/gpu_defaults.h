@@ -22,7 +22,8 @@ void st_gpu_plan_counting(st_plan *plan);
 
 /*
  * Whether so many windows of the same rows should share the passes of radix select by many workgroups, given the plan of the innermost
- * one. If that is a default plan, which would serve one window at a time, its Choice changes where sharing is faster.
+ * one. If that is a default plan, which would serve one window at a time, its Choice changes where sharing is faster. If they
+ * share, the plan's predicted time becomes that of them all.
  */
 int st_gpu_plan_shared_windows(st_plan *plan, uint32_t windows);
 

@@ -2,9 +2,11 @@
 /* order_statistics.c - values at arbitrary ranks, and the method that finds them as rank windows on any device. */
 #include "spiraltorch/order_statistics.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "base/checked.h"
+#include "base/code_size.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
@@ -12,6 +14,7 @@
 #include "engine/planning.h"
 #include "engine/quantiles.h"
 #include "engine/statistic_job.h"
+#include "engine/transfer.h"
 #include "gpu/window_run.h"
 #include "rank/request.h"
 #include "spiraltorch/rank.h"
@@ -98,55 +101,163 @@ static st_status rank_window(st_context *context, const st_order_statistics_requ
     return status;
 }
 
-/*
- * Ranks several windows in one run, if the device is a GPU that was named, and it would select the innermost one with many workgroups.
- * ST_E_UNSUPPORTED otherwise. The windows are widened to the same width.
- */
-static st_status rank_together(st_context *context, const st_order_statistics_request *request, const void *input, const int64_t *ranks,
-                               const struct window *given, uint32_t count, char *values) {
+/* Consecutive windows, as many as one run of a GPU can share. */
+struct group {
+    uint32_t count;
     struct window windows[ST_GPU_MAX_WINDOWS];
-    st_gpu_windows shared = {.count = count};
-    int64_t width = 0;
-    for (uint32_t i = 0; i < count; i++) width = given[i].hi - given[i].lo > width ? given[i].hi - given[i].lo : width;
-    if (count < 2 || width > ST_GPU_MAX_WINDOW_WIDTH || st_is_for_cpu(context, request->device)) return ST_E_UNSUPPORTED;
-    for (uint32_t i = 0; i < count; i++) {
-        windows[i] = given[i];
-        if (windows[i].lo > request->cols - width) windows[i].lo = request->cols - width;
-        windows[i].hi = windows[i].lo + width;
-        shared.first_ranks[i] = windows[i].lo;
+};
+
+/* Fills the group whose first window starts with entry `first`, and returns the entry after its last window. */
+static int64_t next_group(const st_order_statistics_request *request, const int64_t *ranks, int64_t first, struct group *group) {
+    for (group->count = 0; group->count < ST_GPU_MAX_WINDOWS && first < request->count; group->count++) {
+        group->windows[group->count] = next_window(request, ranks, first);
+        first = group->windows[group->count].last;
     }
-    st_plan planned, plan;
-    int32_t position = 0;
-    size_t bytes = 0;
-    st_status status = plan_window(context, request, &windows[st_gpu_innermost_window(&shared, request->cols)], &planned);
-    if (status == ST_OK) status = st_plan_revise(context, &planned, &plan, &position);
+    return first;
+}
+
+/* The plan that would run now for a window, and the position of its device in the registry. */
+static st_status current_plan(st_context *context, const st_order_statistics_request *request, const struct window *window, st_plan *plan,
+                              int32_t *position) {
+    st_plan planned;
+    const st_status status = plan_window(context, request, window, &planned);
+    return status == ST_OK ? st_plan_revise(context, &planned, plan, position) : status;
+}
+
+/* One run for all windows of a group, which are widened to the same width. */
+struct shared_run {
+    st_gpu_windows windows;
+    int64_t width;
+    st_plan plan;
+    int32_t position;
+};
+
+/* ST_E_UNSUPPORTED unless the device is a GPU that was named, and it would select the innermost window with many workgroups. */
+static st_status plan_together(st_context *context, const st_order_statistics_request *request, const struct group *group,
+                               struct shared_run *run) {
+    const struct window *given = group->windows;
+    int64_t width = 0;
+    for (uint32_t i = 0; i < group->count; i++) width = given[i].hi - given[i].lo > width ? given[i].hi - given[i].lo : width;
+    if (group->count < 2 || width > ST_GPU_MAX_WINDOW_WIDTH || st_is_for_cpu(context, request->device)) return ST_E_UNSUPPORTED;
+
+    const int64_t last_lo = request->cols - width;
+    run->width = width;
+    run->windows = (st_gpu_windows){.count = group->count};
+    for (uint32_t i = 0; i < group->count; i++) run->windows.first_ranks[i] = given[i].lo < last_lo ? given[i].lo : last_lo;
+
+    const int64_t lo = run->windows.first_ranks[st_gpu_innermost_window(&run->windows, request->cols)];
+    const st_status status = current_plan(context, request, &(struct window){.lo = lo, .hi = lo + width}, &run->plan, &run->position);
     if (status != ST_OK) return status;
-    if (plan.automatic || position == CPU || context->extensions->plan_windows == NULL) return ST_E_UNSUPPORTED;
-    if (!context->extensions->plan_windows(&plan, count)) return ST_E_UNSUPPORTED;
-    char *found = allocate_found(context, request, width * count, &bytes);
+    if (run->plan.automatic || run->position == CPU || context->extensions->plan_windows == NULL) return ST_E_UNSUPPORTED;
+    return context->extensions->plan_windows(&run->plan, group->count) ? ST_OK : ST_E_UNSUPPORTED;
+}
+
+/* Ranks a group in one run. ST_E_UNSUPPORTED if each window needs its own. */
+static st_status rank_together(st_context *context, const st_order_statistics_request *request, const void *input, const int64_t *ranks,
+                               const struct group *group, char *values) {
+    struct shared_run run;
+    size_t bytes = 0;
+    st_status status = plan_together(context, request, group, &run);
+    if (status != ST_OK) return status;
+    char *found = allocate_found(context, request, run.width * group->count, &bytes);
     if (found == NULL) return ST_E_MEMORY;
-    status = context->extensions->run_windows(&context->registry.items[position].backend, &plan, &shared, input, found);
-    const size_t window_bytes = (size_t)(width * st_dtype_size(request->dtype));
-    for (uint32_t i = 0; i < count && status == ST_OK; i++)
-        copy_values(request, ranks, &windows[i], found + i * window_bytes, (size_t)(width * count), values);
+
+    status = context->extensions->run_windows(&context->registry.items[run.position].backend, &run.plan, &run.windows, input, found);
+    const size_t window_bytes = (size_t)(run.width * st_dtype_size(request->dtype));
+    for (uint32_t i = 0; i < group->count && status == ST_OK; i++) {
+        struct window widened = group->windows[i];
+        widened.lo = run.windows.first_ranks[i];
+        widened.hi = widened.lo + run.width;
+        copy_values(request, ranks, &widened, found + i * window_bytes, (size_t)(run.width * group->count), values);
+    }
     st_release(&context->resources.host, found, bytes);
     return status;
 }
 
+/* ---- one window that spans all ranks, so that a GPU receives the input only once ---- */
+
+/* The most elements of a span that the host holds at a time. */
+enum { MAX_SPAN_ELEMENTS = 1 << 22 };
+
+/* The estimated time of a run on a GPU, with its copies over a typical link, PCIe 3.0 x16. */
+static double run_ns(const st_plan *plan) {
+    static const st_transfer typical = {.up = 12e9, .down = 12e9, .launch_ns = 60e3};
+    return plan->predicted_ns + st_transfer_ns(&typical, &plan->request);
+}
+
+/* The same for a window. NaN, which fails every comparison, if it has no plan on one of the library's GPUs. */
+static double window_ns(st_context *context, const st_order_statistics_request *request, const struct window *window) {
+    st_plan plan;
+    int32_t position = 0;
+    if (current_plan(context, request, window, &plan, &position) != ST_OK) return NAN;
+    return position == CPU || plan.caps.backend == ST_BACKEND_CALLER ? NAN : run_ns(&plan);
+}
+
+/* Whether the runs of the narrow windows are estimated to take longer than limit_ns. */
+static int windows_take_longer(st_context *context, const st_order_statistics_request *request, const int64_t *ranks, double limit_ns) {
+    double ns = 0;
+    for (int64_t done = 0; done < request->count && ns <= limit_ns;) {
+        struct group group;
+        struct shared_run run;
+        done = next_group(request, ranks, done, &group);
+        if (plan_together(context, request, &group, &run) == ST_OK)
+            ns += run_ns(&run.plan);
+        else
+            for (uint32_t i = 0; i < group.count; i++) ns += window_ns(context, request, &group.windows[i]);
+    }
+    return ns > limit_ns;
+}
+
+/* Extends the first window over all the others. */
+static struct window span_from(const st_order_statistics_request *request, const int64_t *ranks, struct window span) {
+    while (span.last < request->count) {
+        const struct window next = next_window(request, ranks, span.last);
+        if (next.lo < span.lo) span.lo = next.lo;
+        if (next.hi > span.hi) span.hi = next.hi;
+        span.last = next.last;
+    }
+    return span;
+}
+
+/* Ranks the span in blocks of rows. ST_E_UNSUPPORTED if narrow windows are estimated to be faster, or if it does not fit. */
+static st_status rank_span(st_context *context, const st_order_statistics_request *request, const char *input, const int64_t *ranks,
+                           char *values) {
+    if (ST_SAVES_CODE || st_is_for_cpu(context, request->device)) return ST_E_UNSUPPORTED;
+    const struct window first = next_window(request, ranks, 0), span = span_from(request, ranks, first);
+    const int64_t width = span.hi - span.lo;
+    if (first.last == request->count || width < 2 || width > MAX_SPAN_ELEMENTS) return ST_E_UNSUPPORTED;
+
+    st_order_statistics_request block = *request;
+    const int64_t max_rows = MAX_SPAN_ELEMENTS / width, size = st_dtype_size(request->dtype);
+    if (block.rows > max_rows) block.rows = max_rows;
+    const double span_ns = window_ns(context, &block, &span) * (double)request->rows / (double)block.rows;
+    if (!windows_take_longer(context, request, ranks, span_ns)) return ST_E_UNSUPPORTED;
+
+    for (int64_t row = 0; row < request->rows; row += block.rows) {
+        if (block.rows > request->rows - row) block.rows = request->rows - row;
+        const st_status status = rank_window(context, &block, input + row * request->row_stride * size, ranks + row * request->ranks_stride,
+                                             &span, values + row * request->count * size);
+        if (status == ST_OK) continue;
+        const st_statistic_job whole = st_order_statistics_job(request, input, ranks, values);
+        return status == ST_E_NAN ? st_statistic_refuse_nan(&whole, row) : status;
+    }
+    return ST_OK;
+}
+
 st_status st_ranks_by_windows(st_context *context, const st_order_statistics_request *request, const void *input, const int64_t *ranks,
                               char *values) {
-    st_status status = ST_OK;
+    st_status status = rank_span(context, request, input, ranks, values);
+    if (status != ST_E_UNSUPPORTED && status != ST_E_MEMORY) return status;
+
+    status = ST_OK;
     for (int64_t done = 0; done < request->count && status == ST_OK;) {
-        struct window windows[ST_GPU_MAX_WINDOWS];
-        uint32_t count = 0;
-        for (; count < ST_GPU_MAX_WINDOWS && done < request->count; count++) {
-            windows[count] = next_window(request, ranks, done);
-            done = windows[count].last;
-        }
-        status = rank_together(context, request, input, ranks, windows, count, values);
+        struct group group;
+        done = next_group(request, ranks, done, &group);
+        status = rank_together(context, request, input, ranks, &group, values);
         if (status != ST_E_UNSUPPORTED) continue;
         status = ST_OK;
-        for (uint32_t i = 0; i < count && status == ST_OK; i++) status = rank_window(context, request, input, ranks, &windows[i], values);
+        for (uint32_t i = 0; i < group.count && status == ST_OK; i++)
+            status = rank_window(context, request, input, ranks, &group.windows[i], values);
     }
     return status;
 }
