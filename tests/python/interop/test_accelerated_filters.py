@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """SciPy's rank filters under accelerate()."""
+import itertools
 import warnings
 
 import numpy as np
@@ -14,6 +15,7 @@ signal = pytest.importorskip("scipy.signal")
 IMAGE = np.random.default_rng(0).standard_normal((40, 50))
 LINE = IMAGE.ravel()
 BYTES = (IMAGE * 30 + 128).astype("u1")
+PILLOW_MASK = np.where(IMAGE > 0, 255, 0).astype("u1").view(bool)
 CROSS = np.array([[0, 1, 0], [1, 1, 1], [0, 1, 1]])
 
 ACCELERATED = {
@@ -29,13 +31,30 @@ ACCELERATED = {
     "medfilt": lambda: signal.medfilt(LINE, 101),
     "medfilt of a volume": lambda: signal.medfilt(BYTES.astype("i2").reshape(10, 10, 20)),
     "medfilt2d": lambda: signal.medfilt2d(BYTES, (3, 5)),
+    "one pixel": lambda: ndimage.median_filter(IMAGE[:1, :1], 3),
+    "mask": lambda: ndimage.median_filter(IMAGE > 0, 5, mode="constant", cval=True),
+    "mask of a line": lambda: ndimage.rank_filter(LINE > 0, 1, 5),
+    "mask with 255": lambda: ndimage.median_filter(PILLOW_MASK, 3),
+    "255 as a float": lambda: ndimage.median_filter(PILLOW_MASK, 3, output=float),
+    "colors": lambda: ndimage.median_filter(BYTES[:, :48].reshape(40, 16, 3), 5),
+    "fewer than four reflections": lambda: ndimage.median_filter(IMAGE[:2], (15, 1)),
+    "rounded cval": lambda: ndimage.median_filter(IMAGE.astype("f4"), 3, output="f4", mode="constant", cval=0.1),
+    "integer percentile": lambda: ndimage.percentile_filter(IMAGE, np.int8(-30), 5),
 }
 PASSED_ON = {
-    "small": lambda: ndimage.median_filter(IMAGE[:10, :10], 3),
+    "small medfilt2d": lambda: signal.medfilt2d(IMAGE[:10, :10]),
     "NaN": lambda: ndimage.median_filter(np.where(IMAGE > 2, np.nan, IMAGE), 3),
     "NaN border": lambda: ndimage.median_filter(IMAGE, 3, mode="constant", cval=np.nan),
     "cval out of range": lambda: ndimage.median_filter(BYTES, 3, mode="constant", cval=300),
-    "long window": lambda: ndimage.median_filter(LINE.reshape(2, -1), (19, 3), mode="wrap"),
+    "long window of a line": lambda: ndimage.median_filter(LINE[:5], 7),
+    "four reflections": lambda: ndimage.median_filter(IMAGE[:2], (17, 1)),
+    "bool as a string": lambda: ndimage.median_filter(IMAGE > 0, 3, output="bool"),
+    "swapped output": lambda: ndimage.median_filter(IMAGE, 3, output=np.dtype(">f8")),
+    "255 in a line": lambda: ndimage.median_filter(PILLOW_MASK.ravel(), 3, output="u1"),
+    "255 as int8": lambda: ndimage.median_filter(PILLOW_MASK, 3, output="i1"),
+    "cval that the output keeps": lambda: ndimage.median_filter(IMAGE.astype("f4"), 3, output=float, mode="constant", cval=0.1),
+    "medfilt of a mask": lambda: signal.medfilt(IMAGE > 0),
+    "medfilt2d of a mask": lambda: signal.medfilt2d(IMAGE > 0),
     "holes in a line": lambda: ndimage.median_filter(LINE, footprint=[1, 0, 1, 1]),
     "minimum": lambda: ndimage.percentile_filter(IMAGE, 0, 3),
     "huge integers": lambda: ndimage.median_filter(BYTES.astype("i8") + 2**60, 3),
@@ -62,8 +81,8 @@ def outcome(call):
         warnings.simplefilter("always")
         try:
             result = call()
-        except (RuntimeError, TypeError, ValueError) as error:
-            return repr(error)
+        except (OverflowError, RuntimeError, TypeError, ValueError) as error:
+            return repr(error), [str(warning.message) for warning in caught]
     return type(result), result.dtype, result.shape, result.tobytes(), [str(warning.message) for warning in caught]
 
 
@@ -73,7 +92,59 @@ def test_outcome_is_scipys(name):
     expected = outcome(call)
     with st.accelerate() as handle:
         assert outcome(call) == expected
-    assert ("1 of 1 calls" in handle.report()) == (name in ACCELERATED), handle.report()
+    outermost = max(handle.calls, key=lambda function: ("medfilt2d" in function, "medfilt" in function))  # each may call the next
+    assert handle.calls[outermost].accelerated == (name in ACCELERATED), handle.report()
+
+
+@pytest.mark.parametrize("dtype", ["?", "u1", "i2", "i4", "f4", "f8"])
+def test_outputs_that_hold_the_input(dtype):
+    x = (BYTES[:6, :7] // 128 if dtype == "?" else BYTES[:6, :7]).astype(dtype)
+    outputs = [np.dtype(each) for each in ("?", "u1", "i1", "i2", "u4", "i8", "f4", "f8") if np.can_cast(dtype, each)]
+    for name, arguments in (("median_filter", (3,)), ("generic_filter", (np.median, 2))):
+        def call(output, is_array, name=name, arguments=arguments):
+            return getattr(ndimage, name)(x, *arguments, output=np.ones(x.shape, output)[::-1] if is_array else output)
+
+        compare(f"scipy.ndimage.{name}", [lambda each=each: call(*each) for each in itertools.product(outputs, (False, True))], 1)
+
+
+def test_scipy_keeps_the_signals_whose_output_it_may_misread():
+    with st.accelerate() as handle:
+        for dtype in ("f4", "i8", "i2"):
+            ndimage.median_filter(BYTES.ravel().astype(dtype), 3, output=float)
+    assert handle.calls["scipy.ndimage.median_filter"] == (1, 2)
+
+
+@pytest.mark.parametrize("mode", ["reflect", "constant", "nearest", "mirror", "wrap"])
+def test_windows_that_are_longer_than_an_axis(mode):
+    calls = [late(ndimage, "median_filter", IMAGE[:4, :length], (2, size), mode=mode, origin=(0, origin))
+             for length in (1, 2, 3) for size in (4, 5, 8, 9, 13, 16, 25) for origin in (-(size // 2), 0, (size - 1) // 2)]
+    compare("scipy.ndimage.median_filter", calls, 0.6 if mode == "reflect" else 1)
+
+
+def test_a_percentile_gives_its_rank_in_its_own_precision():
+    calls = [late(ndimage, "percentile_filter", IMAGE[:6, :6], kind(100 * rank / size**2), size)
+             for kind in (np.float16, np.float32, np.float64) for size in (3, 5) for rank in (*range(2, 8), -3)]
+    compare("scipy.ndimage.percentile_filter", calls, 1)
+
+
+def test_a_float16_percentile_that_overflows_warns_once():
+    call = late(ndimage, "percentile_filter", IMAGE[:30, :30], np.float16(90), (28, 28))
+    expected = outcome(call)
+    with st.accelerate():
+        assert outcome(call) == expected
+
+
+def test_a_cached_window_follows_its_footprint():
+    footprint = CROSS.copy()
+
+    def before_and_after_a_change():
+        footprint[...] = CROSS
+        before = ndimage.median_filter(IMAGE, footprint=footprint)
+        footprint[0] = 1
+        return before, ndimage.median_filter(IMAGE, footprint=footprint), ndimage.median_filter(IMAGE, footprint=footprint.reshape(1, 9))
+
+    compare("scipy.ndimage.median_filter", [before_and_after_a_change], 3)
+    compare("scipy.ndimage.median_filter", [late(ndimage, "median_filter", IMAGE, size) for size in (3, 3.0, (3, 3), (3.0, 3.0))], 0.5)
 
 
 def test_output_may_be_the_input():

@@ -58,6 +58,7 @@ def test_every_hook(package: str) -> None:
 @needs_memory_use
 @pytest.mark.parametrize(("library", "kind", "call"), [
     ("scipy.ndimage", "f8", "lib.median_filter(stack, (1, 1, 3), output=out)"), ("bottleneck", "f8", "lib.move_median(x, 10)"),
+    ("scipy.ndimage", "f4", "lib.median_filter(stack, (1, 1, 3), output=float)"),
     ("numpy", ">f4", "np.median(stack, 0, overwrite_input=True)"), ("skimage.filters.rank", "u1", "lib.median(image, np.ones((3, 3)))")])
 def test_a_large_call_stays_accelerated(library: str, kind: str, call: str) -> None:
     assert list(measured(library, kind, call)[0]["accelerated"].values()) == [1]

@@ -16,6 +16,7 @@ from .. import _engine
 NDArray = np.ndarray[Any, Any]
 MODES = {"reflect": 0, "constant": 1, "nearest": 2, "mirror": 3, "wrap": 4, "grid-mirror": 0, "grid-constant": 1, "grid-wrap": 4}
 MAX_BOX = 2**26
+_MAX_CACHED_FOOTPRINT = 4096  # elements
 
 
 class Window(NamedTuple):
@@ -86,9 +87,8 @@ def _check_order(axes: list[int], sizes: list[int], origins: list[int], footprin
                          f"axes={tuple(sorted(axes))}, and those arguments in the same order")
 
 
-def _window_of(ndim: int, size: object, footprint: object, mode: object, origin: object, axes: object) -> Window:
+def _window_of(ndim: int, size: object, flags: NDArray | None, mode: object, origin: object, axes: object) -> Window:
     filtered = _axes_of(axes, ndim)
-    flags = None if footprint is None else np.asarray(footprint, dtype=bool)
     sizes = _sizes_of(size, flags, len(filtered))
     origins = _integers(_per_axis(origin, len(filtered), "origin"), "origin")
     _check_order(filtered, sizes, origins, flags)
@@ -105,15 +105,28 @@ def _window_of(ndim: int, size: object, footprint: object, mode: object, origin:
     return Window(tuple(every), flags.tobytes(), int(np.count_nonzero(flags)), uses_constant)
 
 
-_cached_window = functools.lru_cache(64)(_window_of)
+@functools.lru_cache(64)
+def _cached_window(ndim: int, size: object, footprint: tuple[tuple[int, ...], bytes] | None, mode: str, origin: object,
+                   axes: object) -> Window:
+    flags = None if footprint is None else np.ndarray(footprint[0], bool, footprint[1])
+    return _window_of(ndim, size, flags, mode, origin, axes)
 
 
-def window_of(ndim: int, size: Any, footprint: object, mode: object, origin: object, axes: object) -> Window:
+def _cache_key(value: Any) -> Any:
+    """Return None, an integer or a tuple of integers. Anything else gives Ellipsis, since 3.0 would find the cached window of 3."""
+    if value is None or isinstance(value, (int, np.integer)):
+        return value
+    return tuple(value) if type(value) in (list, tuple) and set(map(type, value)) <= {int, bool} else ...
+
+
+def window_of(ndim: int, size: object, footprint: object, mode: object, origin: object, axes: object) -> Window:
     """Validate the arguments of quantile_filter for an array with ndim axes. That takes longer than filtering a short signal."""
-    is_box = footprint is axes is None and type(mode) is str and type(origin) is int
-    if is_box and (type(size) is int or (type(size) in (list, tuple) and set(map(type, size)) == {int})):
-        return _cached_window(ndim, size if type(size) is int else tuple(size), None, mode, origin, None)
-    return _window_of(ndim, size, footprint, mode, origin, axes)
+    flags = None if footprint is None else np.asarray(footprint, dtype=bool)
+    size_key, origin_key, axes_key = _cache_key(size), _cache_key(origin), _cache_key(axes)
+    is_large = flags is not None and flags.size > _MAX_CACHED_FOOTPRINT
+    if is_large or type(mode) is not str or size_key is ... or origin_key is ... or axes_key is ...:
+        return _window_of(ndim, size, flags, mode, origin, axes)
+    return _cached_window(ndim, size_key, None if flags is None else (flags.shape, flags.tobytes()), mode, origin_key, axes_key)
 
 
 def constant_of(cval: object, dtype: np.dtype[Any]) -> NDArray:

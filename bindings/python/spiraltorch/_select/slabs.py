@@ -126,14 +126,11 @@ def filter_in_slabs(compute: Callable[..., Any], window: Window, inputs: tuple[N
         out[slab] = compute(own_window, *(_read(each, source) for each in inputs))[inner]
 
 
-def filter_into(out: NDArray | None, window: Window, x: NDArray, q: float, constant: NDArray, nan: str) -> NDArray:
-    """Do what Window.apply does, for any `out` of the right shape. There is a large temporary only where SciPy has one too."""
-    if out is None:
-        return window.apply(x, q, constant, nan)
-    out = np.asarray(out)
+def filter_into(out: NDArray, window: Window, x: NDArray, q: float, constant: NDArray, nan: str) -> NDArray:
+    """Do what Window.apply does, for an `out` of the right shape and any dtype. A large temporary is made only where SciPy has one."""
     if not (out.dtype.isnative and out.flags.aligned) or overlaps(x, out):
         out[...] = window.apply(x, q, constant, nan)
-    elif min(out.strides) < 0:  # which the engine does not write
+    elif min(out.strides) < 0 or out.dtype != x.dtype:  # which the engine does not write
         filter_in_slabs(lambda own_window, slab: own_window.apply(slab, q, constant, nan), window, (x,), out, 2 * x.itemsize)
     else:
         window.apply(x, q, constant, nan, out)
