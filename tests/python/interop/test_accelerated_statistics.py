@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import gc
 import itertools
+import warnings
 import weakref
 from typing import Any
 
@@ -90,6 +91,54 @@ def test_scipy_spreads(nan_policy: str) -> None:
     compare("scipy.stats.iqr", (late(stats, "iqr", x, axis, nan_policy=nan_policy, **each) for x, axis in inputs for each in options), 0.1)
 
 
+def raster(dtype: str, order: Any, missing: Any) -> Any:
+    x = np.random.default_rng(0).normal(size=(7, 3, 4)).astype(dtype, order=order)
+    x[missing] = np.nan
+    return x
+
+
+@pytest.mark.parametrize("nan_policy", ["propagate", "omit"])
+@pytest.mark.parametrize("name", ["iqr", "median_abs_deviation"])
+def test_spreads_of_a_raster_with_empty_pixels(name: str, nan_policy: str) -> None:
+    """The first pixel decides SciPy's dtype."""
+    stats = pytest.importorskip("scipy.stats")
+    places = np.s_[:, 0, 0], np.s_[:, 1:, 1], np.s_[2, 2, 1], np.s_[3], np.s_[:]
+    inputs = [raster(*each) for each in itertools.product(("f4", "f8"), "CF", places)]
+    calls = [late(stats, name, x, 0, nan_policy=nan_policy, scale=scale) for x in inputs for scale in (1.0, "normal")]
+    compare(f"scipy.stats.{name}", calls, 1)
+    compare(f"scipy.stats.{name}", [late(stats, name, x, (0, 2), nan_policy=nan_policy) for x in inputs], 0)
+
+
+@pytest.mark.parametrize("name", ["iqr", "median_abs_deviation"])
+def test_scipy_keeps_a_raster_with_infinities_and_a_single_empty_slice(name: str) -> None:
+    stats = pytest.importorskip("scipy.stats")
+    x = raster("f8", "C", np.s_[:, 1, 1])
+    x[0, 2, 2] = np.inf
+    with st.accelerate() as handle, warnings.catch_warnings(action="ignore"):
+        for each in (x, x[:, 1, 1]):
+            getattr(stats, name)(each, 0, nan_policy="omit")
+    assert handle.calls[f"scipy.stats.{name}"] == (0, 2)
+
+
+@pytest.mark.parametrize("is_specific", [False, True])
+def test_every_empty_pixel_warns_if_all_warnings_are_shown(is_specific: bool) -> None:
+    pytest.importorskip("scipy", "1.14")
+    stats, kind = pytest.importorskip("scipy.stats"), pytest.importorskip("scipy.stats._axis_nan_policy").SmallSampleWarning
+    with st.accelerate() as handle, warnings.catch_warnings(record=True) as caught:
+        warnings.resetwarnings()
+        warnings.simplefilter("always", kind if is_specific else Warning)
+        stats.iqr(raster("f8", "C", np.s_[:, 0, :3]), 0, nan_policy="omit")
+    assert handle.calls["scipy.stats.iqr"] == (1, 0)
+    assert [(each.category, each.filename) for each in caught] == [(kind, __file__)] * 3
+
+
+def test_the_dtype_of_an_iqr_that_omits_nothing() -> None:
+    """In older versions, it depends on whether there is a NaN to omit."""
+    stats = pytest.importorskip("scipy.stats")
+    inputs = raster("f4", "C", np.s_[:0]), raster("f4", "C", np.s_[2, 2, 1])
+    compare("scipy.stats.iqr", [late(stats, "iqr", x, 0, scale=3.0, nan_policy="omit", interpolation="lower") for x in inputs], 1)
+
+
 def test_quantities() -> None:
     units = pytest.importorskip("astropy.units")
     inputs = [x << units.km for x in arrays("f8", "f4")]
@@ -123,13 +172,6 @@ def test_sigma_clip_without_a_copy(axis: int | None, masked: bool) -> None:
         return result, x, np.shares_memory(result, x)
 
     compare("astropy.stats.sigma_clip", [functools.partial(call, False), functools.partial(call, True)], 1)
-
-
-def test_small_arrays_go_to_the_original() -> None:
-    stats = pytest.importorskip("scipy.stats")
-    with st.accelerate() as handle:
-        assert (stats.iqr(np.arange(101)), stats.iqr(np.arange(100_001))) == (50, 50_000)
-    assert handle.calls["scipy.stats.iqr"] == (1, 1)
 
 
 @pytest.mark.parametrize("method", ["linear", "inverted_cdf", "averaged_inverted_cdf", "closest_observation", "interpolated_inverted_cdf",

@@ -43,9 +43,9 @@ def plain_axis(axis: Any, keepdims: Any) -> Any:
     return axis if axis is None else tuple(map(operator.index, axis)) if type(axis) is tuple else operator.index(axis)
 
 
-def visible_repeats(count: int) -> int:
-    """Return how many of `count` identical RuntimeWarnings can have an effect."""
-    actions = {action for action, _, category, _, _ in warnings.filters if issubclass(RuntimeWarning, category)}
+def visible_repeats(count: int, kind: type[Warning] = RuntimeWarning) -> int:
+    """Return how many of `count` identical warnings of this kind can have an effect."""
+    actions = {action for action, _, category, _, _ in warnings.filters if issubclass(kind, category)}
     has_other_filters = getattr(sys.flags, "context_aware_warnings", False)
     return count if has_other_filters or actions & {"always", "all"} else min(count, 1)
 
