@@ -154,7 +154,7 @@ def test_spearman_adds_inexact_sums_in_the_order_of_the_rows() -> None:
 def test_pandas_keeps_spearman_with_few_common_rows() -> None:
     same_rows = table(1000, 8, 0)
     same_rows[0] = np.nan
-    for values, expected in ((table(5000, 3, 0.05), True), (table(1000, 8, 0.05), False), (table(5000, 3, 0.7), False), (same_rows, True)):
+    for values, expected in ((table(5000, 3, 0.05), True), (table(500, 8, 0.05), False), (table(5000, 3, 0.7), False), (same_rows, True)):
         assert is_taken(CORR, late(pd.DataFrame(values), "corr", "spearman")) == expected
 
 
@@ -172,8 +172,23 @@ def test_windows_are_taken_from_500_rows(rows: int, expected: bool) -> None:
     assert is_taken("pandas.Rolling.median", pd.Series(table(rows, 1, 0)[:, 0]).rolling(21).median) == expected
 
 
+@pytest.mark.parametrize(("rows", "columns", "expected"), [(499, 1, False), (500, 1, True), (9, 2, True)])
+def test_frames_are_taken_from_two_columns(rows: int, columns: int, expected: bool) -> None:
+    with st.accelerate() as handle:
+        pd.DataFrame(table(rows, columns, 0)).rolling(3).median()
+    assert handle.calls["pandas.Rolling.median"].accelerated == expected
+
+
+@pytest.mark.parametrize(("method", "window", "step", "missing", "expected"), [
+    ("median", 9, 60, 0, True), ("median", 9, 100, 0, False), ("median", 100, None, 0.99, True), ("rank", 100, None, 0.99, False),
+    ("rank", 100, None, 0.8, True), ("rank", 9, None, 0.99, True)])
+def test_windows_that_few_values_enter(method: str, window: int, step: int | None, missing: float, expected: bool) -> None:
+    windows = pd.Series(table(5000, 1, missing)[:, 0]).rolling(window, min_periods=1, step=step)
+    assert is_taken(f"pandas.Rolling.{method}", getattr(windows, method)) == expected
+
+
 def test_ranks_of_a_sparse_column_are_declined_before_all_bounds_are_read() -> None:
     """pandas is so fast on such a column that each further check shows in the time."""
-    windows, before = pd.Series(table(500, 1, 0.9)[:, 0]).rolling(21, center=True), counts.since({})
+    windows, before = pd.Series(table(500, 1, 0.99)[:, 0]).rolling(41, center=True), counts.since({})
     assert not is_taken("pandas.Rolling.rank", windows.rank)
     assert list(counts.since(before)) == [("pandas.Rolling.rank", "most values are NaN")]

@@ -42,8 +42,8 @@ def calls_of(call: Callable[[], Any]) -> Any:
 
 @pytest.fixture
 def any_size(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name, least in {"MIN_STABLE": 0, "MIN_UNSTABLE": 0, "MIN_UNSTABLE_LENGTH": 2}.items():
-        monkeypatch.setattr(f"spiraltorch._accelerate.torch_sort.{name}", least)
+    for name in ("STABLE", "UNSTABLE", "UNSTABLE_LENGTH", "PRESORTED", "PRESORTED_LENGTH"):
+        monkeypatch.setattr(f"spiraltorch._accelerate.torch_sort.MIN_{name}", 0)
 
 
 @pytest.mark.slow
@@ -120,10 +120,14 @@ def test_ties_everywhere_are_found_in_a_small_part(shape: tuple[int, ...]) -> No
 
 
 @pytest.mark.parametrize(("make", "stable", "is_taken"), [
-    (lambda: noise(4096), True, True), (lambda: noise(4095), True, False), (lambda: noise(65536), None, True),
-    (lambda: noise(65535), None, False), (lambda: noise(3000, 32), False, True), (lambda: noise(3000, 31), False, False),
-    (lambda: noise(20, 4096).float(), False, True), (lambda: noise(20, 4097).float(), False, False),
-    (lambda: noise(20, 4097).float().double(), False, False), (lambda: noise(5000).int(), True, False),
+    (lambda: noise(512), True, True), (lambda: noise(511), True, False), (lambda: noise(4096), None, True),
+    (lambda: noise(4095), None, False), (lambda: noise(2048, 8), False, True), (lambda: noise(2047, 8), False, False),
+    (lambda: noise(9000, 7), False, False), (lambda: noise(20, 4097).float(), False, True), (lambda: noise(20, 8193).float(), False, False),
+    (lambda: noise(20, 8193).float().double(), False, False), (lambda: noise(5000).int(), True, False),
+    (lambda: noise(16384).abs().cumsum(0), None, True),
+    (lambda: noise(16383).abs().cumsum(0), None, False), (lambda: noise(400, 127).abs().cumsum(1), None, False),
+    (lambda: noise(400, 128).abs().cumsum(1), None, True), (lambda: noise(2000, 16).bfloat16(), None, True),
+    (lambda: noise(400, 64).index_fill(1, torch.tensor([5]), NAN), None, True),
     (lambda: noise(5000, 1), True, False), (lambda: noise(5000, 1).expand(5000, 9), True, False)])
 def test_which_calls_are_taken(make: Callable[[], Any], stable: bool | None, is_taken: bool) -> None:
     x = make()

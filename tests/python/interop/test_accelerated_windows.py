@@ -91,7 +91,7 @@ def test_frames_keep_their_results(pd, method, arguments):
 
 def test_pandas_keeps_its_errors_and_the_calls_that_it_is_faster_for(pd):
     series = pd.Series(X)
-    for window in (series[:100].rolling(9), series.where(series > 8).rolling(9), series.rolling(2, step=100)):
+    for window in (series[:100].rolling(9), series.rolling(2, step=100)):
         assert accelerated(window.median, "pandas.Rolling.median")[1] == 0
     with st.accelerate():
         with pytest.raises(ValueError, match="Interpolation 'hazen' is not supported"):

@@ -19,10 +19,10 @@ from .._select.clipping import Outcome, Rule, clip
 from .._select.rows import axes_of
 from .._select.slabs import require_memory
 from . import layout
-from .hooks import hook, install_hooks, require_gain
+from .hooks import hook, install_hooks, require_gain, size_of
 from .trials import Private, Samples, columns, crossed
 
-_MIN_CLIPPED = 16384
+_MIN_CLIPPED = 16384  # the engine is faster below this too, but smaller calls keep astropy's rounding
 
 
 def _rule(clipper: Any, is_cumulative: bool) -> Rule:
@@ -97,7 +97,7 @@ def _samples() -> Samples:
 @hook("astropy.stats", "SigmaClip.__call__", name="astropy.stats.sigma_clip", min_size=0,
       private=Private((7, 0), (8, 0), "self, data, axis=None, masked=True, return_bounds=False, copy=True", _samples))
 def _sigma_clip(self: Any, data: Any, axis: Any = None, masked: Any = True, return_bounds: Any = False, copy: Any = True) -> Any:
-    require_gain(getattr(data, "size", 0) >= _MIN_CLIPPED, TOO_SMALL)
+    require_gain(size_of(data) >= _MIN_CLIPPED, TOO_SMALL)
     is_quantity, has_mask = type(data) is sys.modules["astropy.units"].Quantity, type(data) is np.ma.MaskedArray
     require(isinstance(data, np.ndarray), f"the input's type is {type(data).__name__}")
     values = keeping_subclass(data.view(np.ndarray) if is_quantity else np.ma.getdata(data) if has_mask else data)

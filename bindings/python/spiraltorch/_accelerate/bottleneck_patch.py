@@ -21,6 +21,8 @@ from .._select.slabs import moving_medians_in_slabs, require_memory, require_win
 from . import layout
 from .hooks import hook, install_hooks, require_gain
 
+_MIN_REDUCED, _MIN_MOVED = 2048, 512
+
 # Where libraries keep the functions of Bottleneck that they have looked up at their import: a module, and a path of attributes in it.
 _HOLDERS = (("pandas.core.nanops", "nanmedian"), ("astropy.stats.nanfunctions", "bn_funcs"),
             ("xarray.computation.rolling", "Rolling.median"), ("xarray.core.rolling", "Rolling.median"))
@@ -55,8 +57,8 @@ def _median(nan: str, a: Any, axis: Any = None) -> Any:
     return result if result.ndim else float(result)
 
 
-hook("bottleneck", "median", min_size=16384)(functools.partial(_median, "propagate"))
-hook("bottleneck", "nanmedian", min_size=16384)(functools.partial(_median, "omit"))
+hook("bottleneck", "median", min_size=_MIN_REDUCED)(functools.partial(_median, "propagate"))
+hook("bottleneck", "nanmedian", min_size=_MIN_REDUCED)(functools.partial(_median, "omit"))
 
 
 def _moving_medians(a: Any, size: int, min_count: Any, axis: Any) -> Any:
@@ -71,7 +73,7 @@ def _moving_medians(a: Any, size: int, min_count: Any, axis: Any) -> Any:
     return _engine.moving(a.astype("f8", copy=False), axis, ("quantiles", 0.5, "midpoint", True), min_count or size, window=size)
 
 
-@hook("bottleneck", "move_median", min_size=4096)
+@hook("bottleneck", "move_median", min_size=_MIN_MOVED)
 def _move_median(a: Any, window: Any, min_count: Any = None, axis: Any = -1) -> Any:
     values = dropping_subclass(a)
     require(window <= values.shape[axis] and (min_count is None or 1 <= min_count <= window), "this window= or min_count= is not supported")

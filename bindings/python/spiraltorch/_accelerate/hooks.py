@@ -11,12 +11,13 @@ from __future__ import annotations
 import contextlib
 import functools
 import inspect
+import math
 import operator
 import pkgutil
 import re
 import sys
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sized
 from typing import Any, TypeVar
 
 import numpy as np
@@ -103,10 +104,18 @@ class _Wrapper:
         return f"<{self._path.replace(':', '.')}, accelerated by SpiralTorch>"
 
 
-def size_of(data: Any) -> int:
-    """Return the number of elements of an array, or the length of a list."""
-    size = len(data) if type(data) in (list, tuple) else getattr(data, "size", 0)
-    return int(size) if isinstance(size, (int, np.integer)) else 0
+def size_of(data: Any, max_depth: int = 8) -> int:
+    """Return about how many elements NumPy would make of an array, a tensor, an image or nested lists, without converting them."""
+    size = getattr(data, "size", None)
+    if isinstance(size, (int, np.integer)):
+        return int(size)
+
+    shape = size if type(size) is tuple else getattr(data, "shape", None)  # a Pillow image has its width and height as size
+    if isinstance(shape, tuple):
+        return math.prod(length for length in shape if type(length) is int)  # a lazy array may not know all
+    if type(data) in (list, tuple) and data and max_depth > 0:
+        return len(data) * size_of(data[0], max_depth - 1)
+    return len(data) if isinstance(data, Sized) else 1
 
 
 def _is_being_compiled() -> bool:

@@ -17,7 +17,7 @@ from .._select.presorted import PRESORTED, looks_presorted
 from . import layout
 from .hooks import hook, install_hooks, require_gain
 
-_MIN_SORTED = 4096
+_MIN_SORTED = 1024
 
 install = functools.partial(install_hooks, "numpy")
 

@@ -33,7 +33,7 @@ from .pandas_conventions import (
     sizes_of,
 )
 
-_MIN_QUANTILE_ROWS = 65536
+_MIN_QUANTILE_ROWS = 16384
 _FEW_ROWS = "there are few rows for each group"
 _KERNELS = "pandas._libs.groupby"
 
@@ -70,7 +70,7 @@ def _middle_two(values: NDArray, codes: NDArray, total: int, nan: Any) -> NDArra
     "out, counts, values, labels, min_count=-1, mask=None, result_mask=None, is_datetimelike=False, skipna=True", samples.group_medians))
 def _group_median(out: NDArray, counts: NDArray, values: NDArray, labels: NDArray, min_count: int = -1, mask: Any = None,
                   result_mask: Any = None, is_datetimelike: bool = False, skipna: bool = True) -> None:
-    require_gain(values.size >= 131072, TOO_SMALL)
+    require_gain(values.size >= 32768, TOO_SMALL)
     require_gain(len(values) >= 64 * len(counts), _FEW_ROWS)
     require_gain(not looks_presorted(values), PRESORTED)
     require(min_count == -1 and (mask is None) == (result_mask is None), "these arguments are not supported")
@@ -90,7 +90,7 @@ def _group_median(out: NDArray, counts: NDArray, values: NDArray, labels: NDArra
     samples.group_ranks))
 def _group_rank(out: NDArray, values: NDArray, labels: NDArray, ngroups: int, is_datetimelike: bool, ties_method: str = "average",
                 ascending: bool = True, pct: bool = False, na_option: str = "keep", mask: Any = None) -> None:
-    require_gain(len(values) >= 2048, TOO_SMALL)
+    require_gain(values.size >= 2048, TOO_SMALL)
     require_gain(not (looks_presorted(values) and looks_presorted(labels)), PRESORTED)
     require(not is_datetimelike, "the dtype is a time")
     rule, has_group = rank_options(ties_method, na_option, ascending, pct), (labels >= 0)[:, None] if labels.min() < 0 else True

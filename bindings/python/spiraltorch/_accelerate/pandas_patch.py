@@ -21,9 +21,10 @@ from .hooks import hook, install_hooks, require_finite_sums, require_gain
 from .pandas_conventions import array_like, is_before, nullable_quantiles, numbers_of, private, rank_options, require_plain, scalar_option
 
 _MIN_NULLABLE_ROWS = 32768  # their median needs a Series of the middle two
+_MIN_RANKED = 512
 _SAFE_TO_DOUBLE = 2**14  # in every floating-point dtype
 _MAX_EXACT_ROWS = 300_000  # centered ranks are multiples of 1/2, so this many of their products add up exactly, in any order
-_MIN_COMMON_VALUES = 2500  # for each set of columns. With fewer, pandas is faster on sorted columns.
+_MIN_COMMON_VALUES = 600  # for each set of columns. With fewer, pandas is faster.
 
 
 @functools.cache
@@ -58,7 +59,7 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
 _RANK_OPTIONS = "axis=0, method='average', na_option='keep', ascending=True, pct=False"
 
 
-@hook("pandas.core.algorithms", "rank", name="pandas.rank", min_size=512,
+@hook("pandas.core.algorithms", "rank", name="pandas.rank", min_size=_MIN_RANKED,
       private=private(f"values, {_RANK_OPTIONS}, mask=None", samples.ranks))
 def _rank(values: Any, axis: int = 0, method: str = "average", na_option: str = "keep", ascending: bool = True, pct: bool = False,
           mask: Any = None) -> NDArray:
@@ -77,18 +78,19 @@ def _nullable_ranks(array: Any, float_dtype: Any, integer_dtype: Any, *, axis: i
     return array_like(ranks, float_dtype if method == "average" or pct else integer_dtype)
 
 
-def _nullable_rank_hook(module: str, owner: str, storage: str, since: tuple[int, int]) -> Callable[[Callable[..., Any]], object]:
-    return hook(f"pandas.core.arrays.{module}", f"{owner}._rank", name="pandas.rank", min_size=512, size=len, since=since,
+def _nullable_rank_hook(module: str, owner: str, storage: str, since: tuple[int, int],
+                        min_size: int) -> Callable[[Callable[..., Any]], object]:
+    return hook(f"pandas.core.arrays.{module}", f"{owner}._rank", name="pandas.rank", min_size=min_size, size=len, since=since,
                 private=private(f"self, *, {_RANK_OPTIONS}", functools.partial(samples.nullable_ranks, storage)))
 
 
-@_nullable_rank_hook("masked", "BaseMaskedArray", "masked", (3, 0))  # earlier versions call the function above
+@_nullable_rank_hook("masked", "BaseMaskedArray", "masked", (3, 0), _MIN_RANKED)  # earlier versions call the function above
 def _masked_rank(self: Any, **options: Any) -> Any:
     pandas = sys.modules["pandas"]
     return _nullable_ranks(self, pandas.Float64Dtype(), pandas.UInt64Dtype(), **options)
 
 
-@_nullable_rank_hook("arrow.array", "ArrowExtensionArray", "arrow", (2, 1))
+@_nullable_rank_hook("arrow.array", "ArrowExtensionArray", "arrow", (2, 1), 0)  # Arrow's fixed cost is above the engine's
 def _arrow_rank(self: Any, **options: Any) -> Any:
     dtype, arrow = sys.modules["pandas"].ArrowDtype, sys.modules["pyarrow"]
     return _nullable_ranks(self, dtype(arrow.float64()), dtype(arrow.uint64()), **options)
@@ -134,7 +136,7 @@ def _spearman_with_nan(mat: NDArray, minp: int) -> NDArray:
     return result
 
 
-@hook("pandas._libs.algos", "nancorr_spearman", name="pandas.DataFrame.corr", min_size=2048,
+@hook("pandas._libs.algos", "nancorr_spearman", name="pandas.DataFrame.corr", min_size=0,
       private=private("mat, minp=1", samples.correlations))
 def _spearman(mat: NDArray, minp: int = 1) -> NDArray:
     require(mat.dtype == np.float64 and len(mat) >= minp, "there are fewer rows than min_periods")

@@ -22,17 +22,23 @@ from .hooks import hook, require_gain
 from .pandas_conventions import is_before, private, require_plain
 
 _MIN_ROLLED = 500  # rows of a column
-_MIN_ROLLED_FRAME = 2000  # elements. The columns of a smaller frame go to the kernels one at a time.
+_MIN_ROLLED_COLUMNS = 2  # of a frame with fewer rows. pandas has a fixed cost for each column.
+_LONG_WINDOW = 32  # from here on, the engine's ranks take as long among NaN as among numbers
 _WINDOWS = "pandas.core.window.rolling"
 _KERNELS = "pandas._libs.window.aggregations"
 _INTERPOLATIONS = ("linear", "lower", "higher", "nearest", "midpoint")
 
 
 def _windows(values: NDArray, start: NDArray, end: NDArray, minp: int, statistic: tuple[object, ...]) -> NDArray:
-    """Move along axis 0. pandas is faster if few values enter any window: if most are NaN, or lie between the windows."""
-    sample, step = values[::len(values) // 61 + 1], len(start) // 61 + 1
-    require_gain(2 * np.count_nonzero(sample == sample) > sample.size, "most values are NaN")
-    require_gain(sum((end[::step] - start[::step]).tolist()) * step >= len(values), "most rows lie between the windows")
+    """Move along axis 0. pandas is faster if few values enter any window: if they lie between short windows, or for ranks among NaN."""
+    step = len(start) // 61 + 1
+    lengths = (end[::step] - start[::step]).tolist()
+    mean_length = sum(lengths) / len(lengths)
+    require_gain(mean_length ** 2 * len(start) >= len(values), "most rows lie between the windows")  # a step of up to the window's square
+
+    if statistic[0] == "rank" and mean_length >= _LONG_WINDOW:
+        sample = values[::len(values) // 61 + 1]
+        require_gain(16 * np.count_nonzero(sample == sample) > sample.size, "most values are NaN")
     if statistic[0] == "rank":  # where no value enters, pandas repeats the previous rank
         require(not np.count_nonzero(end[1:] <= end[:-1]) and (minp >= 1 or (start != end).all()), "the windows are centered or forward")
     require(values.dtype == np.float64 and start.dtype == np.int64 and end.dtype == np.int64, "the bounds are not int64")
@@ -56,7 +62,8 @@ def _roll_rank(values: NDArray, start: NDArray, end: NDArray, minp: int, percent
 def _roll_frame(self: Any, numeric_only: bool, roll: Callable[..., NDArray], *options: Any) -> Any:
     """Do what BaseWindow._apply does for each column, for all of them at once."""
     frame = self._create_data(self._selected_obj, numeric_only)
-    require_gain(frame.size >= _MIN_ROLLED_FRAME, TOO_SMALL)
+    require(frame.size, "the frame is empty")
+    require_gain(len(frame) >= _MIN_ROLLED or frame.shape[1] >= _MIN_ROLLED_COLUMNS, TOO_SMALL)
     require_plain(frame)
     require(all(isinstance(each, np.dtype) and each.char in NUMBERS + "?" for each in set(frame.dtypes)), "a column is not plain numbers")
     values = frame.to_numpy("f8")

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._core.declined import bypass, require
+from .._core.declined import TOO_SMALL, bypass, require
 from .._inputs.base import native
 from .._select.accepted_arrays import NDArray, dropping_subclass
 from .._select.presorted import PRESORTED, looks_presorted
@@ -16,7 +16,7 @@ from .._select.quantile_rules import ORIGINALS, middle_quantiles
 from .hooks import hook, require_gain, size_of
 from .scipy_inputs import array_of
 
-_MIN_GROUPED = 4096
+_MIN_GROUPED = 3072
 
 
 def _select(values: NDArray, q: tuple[float, ...], keys: NDArray, nan: Any) -> tuple[NDArray, NDArray]:
@@ -56,9 +56,10 @@ def _binned(name: str, samples: tuple[Any, ...], values: Any, statistic: Any, ar
     """Let SciPy assign the bins by counting, and replace its counts."""
     omits_nan = statistic == ORIGINALS["nanmedian"]
     require(omits_nan or statistic in ("median", ORIGINALS["median"]), "the statistic is not a median")
+    require_gain(omits_nan or size_of(values) >= _MIN_GROUPED, TOO_SMALL)  # SciPy calls nanmedian once for each bin
     rows = array_of(values)
     require(rows.ndim <= 2, "values has more than two axes")
-    require_gain(not looks_presorted(rows, -1), PRESORTED)
+    require_gain(omits_nan or not looks_presorted(rows, -1), PRESORTED)
     with bypass:
         counted = getattr(sys.modules["scipy.stats"], name)(*samples, rows, "count", *args, **kwargs)
     inner = counted.statistic.shape[rows.ndim - 1:]
@@ -68,21 +69,16 @@ def _binned(name: str, samples: tuple[Any, ...], values: Any, statistic: Any, ar
     return counted._replace(statistic=medians[(slice(None), *[slice(1, -1)] * len(inner))].reshape(counted.statistic.shape))
 
 
-@hook("scipy.stats", "binned_statistic", min_size=_MIN_GROUPED)
+@hook("scipy.stats", "binned_statistic", min_size=0)
 def _binned_statistic(x: Any, values: Any, statistic: Any = "mean", *args: Any, **kwargs: Any) -> Any:
     return _binned("binned_statistic", (x,), values, statistic, args, kwargs)
 
 
-@hook("scipy.stats", "binned_statistic_2d", min_size=_MIN_GROUPED)
+@hook("scipy.stats", "binned_statistic_2d", min_size=0)
 def _binned_statistic_2d(x: Any, y: Any, values: Any, statistic: Any = "mean", *args: Any, **kwargs: Any) -> Any:
     return _binned("binned_statistic_2d", (x, y), values, statistic, args, kwargs)
 
 
-def _sample_size(sample: Any) -> int:
-    """A sample may be a list of coordinate arrays."""
-    return size_of(sample) * (size_of(sample[0]) or 1) if type(sample) in (list, tuple) else size_of(sample)
-
-
-@hook("scipy.stats", "binned_statistic_dd", min_size=_MIN_GROUPED, size=_sample_size)
+@hook("scipy.stats", "binned_statistic_dd", min_size=0)
 def _binned_statistic_dd(sample: Any, values: Any, statistic: Any = "mean", *args: Any, **kwargs: Any) -> Any:
     return _binned("binned_statistic_dd", (sample,), values, statistic, args, kwargs)

@@ -10,12 +10,11 @@ import numpy as np
 from .._core.declined import require
 from .._select.accepted_arrays import NDArray
 from . import layout
-from .hooks import hook, require_gain
+from .hooks import hook
 from .scipy_inputs import NAN_USES, array_of
 from .scipy_quantiles import by_weighted_mean
 from .trials import Private, Samples, columns, crossed
 
-_MAX_QUANTILES = 256
 _METHODS = ("linear", "inverted_cdf", "averaged_inverted_cdf", "closest_observation", "interpolated_inverted_cdf", "hazen", "weibull",
             "median_unbiased", "normal_unbiased")
 
@@ -52,7 +51,6 @@ def _quantile(x: Any, p: Any, *, method: Any = "linear", axis: Any = 0, nan_poli
     require(axis is None or type(axis) is int, "this axis= is not supported")
     x = array_of(x, keeps_subclass=True)
     p = _probabilities(p, x)
-    require_gain(p.size <= _MAX_QUANTILES, "a sort is faster for so many quantiles")
     if axis is not None:
         require(-x.ndim <= axis < x.ndim, "this axis= is not supported")
         require(((1,) * (x.ndim - p.ndim) + p.shape)[axis] == p.size, "p differs between the slices")

@@ -7,6 +7,7 @@ programs depend on the order that it happens to give them.
 from __future__ import annotations
 
 import importlib
+import math
 from collections.abc import Callable
 from typing import Any
 
@@ -18,12 +19,14 @@ torch: Any = importlib.import_module("torch")
 
 NAME = "torch.sort"
 
-# From these sizes on, the engine makes up for the way through Python, and for the search for ties (on an AMD EPYC with AVX2).
-MIN_STABLE, MIN_UNSTABLE = 4096, 65536
-MIN_UNSTABLE_LENGTH = 32
+# From these sizes on, the engine makes up for the way through Python, and for the search for ties. Shorter rows need more elements, and so
+# do rows that are already in order. From bench/acceleration/thresholds.py, on an AMD EPYC with AVX2.
+MIN_STABLE, MIN_UNSTABLE, MIN_PRESORTED = 512, 4096, 16384
+MIN_UNSTABLE_LENGTH, MIN_PRESORTED_LENGTH = 8, 128
 
-# An unstable sort of longer rows is not tried: even random numbers of this precision would have ties in a fifth of them or more.
-_MAX_UNSTABLE_LENGTHS = {torch.float16: 64, torch.bfloat16: 0, torch.float32: 4096, torch.float64: 1 << 26}
+# An unstable sort of longer rows is not tried: even random numbers of this precision would have ties in about half of them or more.
+_MAX_UNSTABLE_LENGTHS = {torch.float16: 96, torch.bfloat16: 32, torch.float32: 8192, torch.float64: 1 << 26}
+_MIN_DEPTH = math.log2(MIN_UNSTABLE)
 _PROBED_PART = 16  # one in so many elements is searched for ties first
 _NOT_FLOAT = "the dtype is not a float"  # PyTorch has a radix sort for integers
 _TIES = "the rows have ties, or are long enough to; stable=True would be accelerated"
@@ -35,22 +38,29 @@ def _tied_rows(values: Any) -> Any:
     return has_equals | values[..., 1].isnan() | values[..., -2].isnan()
 
 
-def _is_mostly(flags: Any) -> bool:
-    return bool(2 * flags.sum().item() > flags.numel())
-
-
-def _mostly_has_ties(rows: Any) -> bool:
-    """Look at some of the rows, or else at their beginnings, so that little is wasted on masked or rounded scores."""
+def _sample_of(rows: Any) -> Any:
+    """Return some of the rows, or else their beginnings."""
     length = rows.shape[-1]
-    if rows.numel() // length >= _PROBED_PART:
-        while rows.dim() > 2 and len(rows) < _PROBED_PART:
-            rows = rows[len(rows) // 2]
-        sample = rows[::_PROBED_PART]
-    else:
-        sample = rows[..., :max(length // _PROBED_PART, 2)]
-    if length > _MAX_UNSTABLE_LENGTHS[torch.float32] and torch.equal(sample.float().double(), sample):  # widened from float32
-        return True
-    return _is_mostly(_tied_rows(_engine.topk(sample, sample.shape[-1], device="cpu").values))
+    if rows.numel() // length < _PROBED_PART:
+        return rows.narrow(-1, 0, max(length // _PROBED_PART, 2))
+    while rows.dim() > 2 and len(rows) < _PROBED_PART:
+        rows = rows[len(rows) // 2]
+    return rows[::_PROBED_PART]
+
+
+def _probe(rows: Any) -> None:
+    """Decline if a sample is in order or mostly has ties, so that little is wasted on masked or rounded scores."""
+    sample, length = _sample_of(rows), rows.shape[-1]
+    if length > _MAX_UNSTABLE_LENGTHS[torch.float32]:
+        require(not torch.equal(sample.float().double(), sample), _TIES)  # widened from float32
+    ordered = _engine.topk(sample, sample.shape[-1], -1, False, device="cpu").values
+    if rows.numel() < MIN_PRESORTED or length < MIN_PRESORTED_LENGTH:
+        require(not torch.equal(ordered, sample), "the input is sorted")
+
+    # This takes half the operations of _tied_rows. It skips the last element, because a single NaN is no tie.
+    pairs = sample.shape[-1] - 2
+    is_distinct = ordered.narrow(-1, 0, pairs).lt(ordered.narrow(-1, 1, pairs)).all(-1)
+    require(2 * is_distinct.count_nonzero().item() >= is_distinct.numel(), _TIES)
 
 
 def _sorted(x: Any, dim: int, descending: bool) -> tuple[Any, Any]:
@@ -60,14 +70,19 @@ def _sorted(x: Any, dim: int, descending: bool) -> tuple[Any, Any]:
 
 
 def _sorted_unstably(original: Callable[..., Any], x: Any, dim: int, descending: bool) -> tuple[Any, Any]:
-    require(x.shape[dim] >= MIN_UNSTABLE_LENGTH, "the rows are too short to gain")
+    length = x.shape[dim]
+    require(length >= MIN_UNSTABLE_LENGTH, "the rows are too short to gain")
+    require(x.numel() * math.log2(length) >= MIN_UNSTABLE * _MIN_DEPTH, TOO_SMALL)  # about the number of comparisons
+    require(length <= _MAX_UNSTABLE_LENGTHS[x.dtype], _TIES)
     rows = x.movedim(dim, -1)
-    require(x.shape[dim] <= _MAX_UNSTABLE_LENGTHS[x.dtype] and not _mostly_has_ties(rows), _TIES)
+    _probe(rows)
+
     results = _sorted(x, dim, descending)
     values, indices = (each.movedim(dim, -1) for each in results)
     is_tied = _tied_rows(values)
-    require(not _is_mostly(is_tied), _TIES)
-    if is_tied.any():
+    tied_count = is_tied.count_nonzero().item()
+    require(2 * tied_count <= is_tied.numel(), _TIES)
+    if tied_count:
         tied = is_tied.nonzero(as_tuple=True)
         values[tied], indices[tied] = original(rows[tied], stable=False, descending=descending)
     return results
