@@ -48,7 +48,8 @@ ST_API void st_tape_set_retaining(st_tape *tape, int32_t retaining);
 /*
  * The recorded gradient of a piecewise linear operation, such as ReLU or max pooling, has the derivative 0 with respect to the operation's
  * input. If `follows` is 1, a value that a backward pass reaches only in this way gets a gradient of zeros, as in PyTorch. If it is 0 (the
- * default), it gets none. On a shared tape, the setting belongs to the calling thread.
+ * default), it gets none, and a recorded gradient that is otherwise constant gets no graph. On a shared tape, the setting belongs to the
+ * calling thread.
  */
 ST_API void st_tape_set_zero_derivatives(st_tape *tape, int32_t follows);
 

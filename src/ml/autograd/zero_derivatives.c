@@ -11,6 +11,7 @@
  * which values lie behind a link (pass.c), and gives zeros to the inputs and leaves among them (pass_steps.c).
  */
 #include "autograd/higher_order.h"
+#include "autograd/pass.h"
 #include "autograd/storage.h"
 #include "base/fp_env.h"
 #include "spiraltorch/shared_values.h"
@@ -22,6 +23,9 @@ static const st_operation link_operation = {.name = "zero derivative", .back = b
 
 st_value *st_link_by_zero(st_value *gradient, st_value *source) {
     if (gradient == NULL || st_is_error_value(gradient)) return gradient;
+    /* A link would give a constant gradient a graph, which callers that do not ask for zeros have never seen. */
+    if (!gradient->wants_gradient && !st_call_of(source->tape)->mode.pass->follows_zeros) return gradient;
+
     st_value *link = st_same_elements(link_operation.name, gradient);
     if (st_is_error_value(link)) return link;
 

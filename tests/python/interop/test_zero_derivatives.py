@@ -56,12 +56,20 @@ def derivative(y, x):
 @pytest.mark.parametrize("wrap", [lambda model, x: model(x), ours.utils.checkpoint.checkpoint], ids=["plain", "checkpoint"])
 def test_every_order(wrap, activation, both_semantics):
     model, x = network(activation)
-    y = derivative(wrap(model.requires_grad_(False), x), x)
+    y = derivative(wrap(model.requires_grad_(not both_semantics), x), x)
     for _ in range(3):
         y = derivative(y, x)
         assert y.tolist() == [[0]] * 5
     y.square().sum().backward()
     assert x.grad.tolist() == [[0]] * 5 if both_semantics else x.grad is None
+
+
+@pytest.mark.parametrize("layer", [ours.relu, lambda x: ours.nn.functional.max_pool1d(x, 2)], ids=["relu", "max_pool1d"])
+def test_a_constant_gradient_has_no_graph_in_the_legacy_mode(layer, both_semantics):
+    x = ours.tensor([[[1., -1.]]], requires_grad=True)
+    slope = derivative(layer(x), x)
+    layer(x).sum().backward(create_graph=True)
+    assert slope.tolist() == [[[1, 0]]] and slope.requires_grad == x.grad.requires_grad == bool(both_semantics)
 
 
 def test_allow_unused(both_semantics):

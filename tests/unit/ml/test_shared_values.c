@@ -304,8 +304,10 @@ static void test_zero_derivatives_are_followed_on_request(void **state) {
     st_value *slope, *curvature;
     assert_int_equal(st_tape_create_shared(NULL, &tape), ST_OK);
     st_value *x = count_up(tape, 1, (int64_t[]){2}), *y = st_value_relu(x), *loss = st_value_sum(y, ST_ALL_AXES);
+    st_tape_set_zero_derivatives(tape, 1); /* or else the constant slope would get no graph */
     assert_int_equal(st_value_differentiate(loss, NULL, 1, &x, &slope), ST_OK);
     assert_memory_equal(read_floats(slope), ((float[]){0, 1}), 2 * sizeof(float));
+    st_tape_set_zero_derivatives(tape, 0);
 
     st_value *total = st_value_sum(slope, ST_ALL_AXES);
     assert_int_equal(st_value_differentiate(total, NULL, 1, &x, &curvature), ST_OK);

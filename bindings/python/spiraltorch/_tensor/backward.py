@@ -98,10 +98,16 @@ def grad(outputs: _Tensors, inputs: _Tensors, grad_outputs: _Gradients = None, r
         if is_inner_tensor(each):
             warn_of_inner_tensor(f"inputs[{number}]")
     whole, seed = _start(outputs, grad_outputs, "grad_outputs")
-    gives_zeros = whole._st_gives_zeros or not (allow_unused or materialize_grads)  # in either mode, zeros are better than an error
+    needs_all = not (allow_unused or materialize_grads)
+
+    # In either mode, zeros are better than an error. But a recorded pass that gives zeros also gives constant gradients a graph.
+    gives_zeros = whole._st_gives_zeros or (needs_all and not create_graph)
     found = whole._differentiate(seed, wanted, create_graph, bool(retain_graph), gives_zeros)
+    if needs_all and not gives_zeros and any(each is None for each in found):
+        found = whole._differentiate(seed, wanted, create_graph, bool(retain_graph), True)
+
     unused = [number for number, each in enumerate(found) if each is None]
-    if unused and not allow_unused and not materialize_grads:
+    if unused and needs_all:
         raise RuntimeError(f"input {unused[0]} appears to not have been used in the graph; allow_unused=True gives None for it")
     return tuple(zeros_like(wanted[number]) if each is None and materialize_grads else each for number, each in enumerate(found))
 
