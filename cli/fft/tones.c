@@ -70,17 +70,19 @@ static void improve(const findings *all, st_tone_fit *fit, double *rest) {
 }
 
 /*
- * A tone that was held at its lower limit leaves slow tones in the residual. Tries whether `before`, the fit without the newest tone,
- * explains them with a lower limit. It is preferred unless the newest tone gains more than noise would. Returns whether it was.
+ * If `fit` holds a tone at the lower limit, tries it with the limit of steady tones. The result replaces all->fit if the tone comes to
+ * rest, and the sum of squares grows by at most `allowance` times the variance of the noise. Returns whether it did.
  */
-static int lower_limit(findings *all, st_tone_fit before) {
+static int lower_limit(findings *all, st_tone_fit fit, double allowance) {
     const st_tone_search *search = all->search;
-    const double count = (double)search->sampling.count, variance = all->fit.squares / count;
-    before.slowest = ST_TONE_SLOWEST_STEADY;
-    improve(all, &before, search->scratch);
-    if (before.is_held_slow || before.squares > all->fit.squares + 2 * log(count) * variance) return 0;
+    if (!fit.is_held_slow || fit.slowest == ST_TONE_SLOWEST_STEADY) return 0;
 
-    all->fit = before;
+    const double variance = all->fit.squares / (double)search->sampling.count;
+    fit.slowest = ST_TONE_SLOWEST_STEADY;
+    improve(all, &fit, search->scratch);
+    if (fit.is_held_slow || fit.squares > all->fit.squares + allowance * variance) return 0;
+
+    all->fit = fit;
     memcpy(search->rest, search->scratch, (size_t)search->sampling.count * sizeof *search->rest);
     return 1;
 }
@@ -113,8 +115,9 @@ static void fit_next(findings *all, const st_next_tone *next) {
     st_tone_fit_add(&all->fit, sampling, cycles);
     improve(all, &all->fit, search->rest);
 
-    const int may_be_slower = before.is_held_slow && before.slowest > ST_TONE_SLOWEST_STEADY && next->stands_out && cycles < 4;
-    const int is_added = !may_be_slower || !lower_limit(all, before);
+    /* A tone that was held leaves slow tones in the residual. The newest is kept only if it gains more than noise would. */
+    const int is_leftover = next->stands_out && cycles < 4 && lower_limit(all, before, 2 * log((double)sampling->count));
+    const int is_added = !is_leftover;
     if (is_added) all->known.seen[all->known.count++] = next->seen;
     record_fit(all);
     if (is_added) all->first_fits[all->known.count - 1] = all->known.fitted[all->known.count - 1];
@@ -127,6 +130,11 @@ static int can_fit(const findings *all, const st_next_tone *next) {
 static st_status fit_and_find_next(findings *all, st_next_tone *next, st_progress *progress) {
     fit_next(all, next);
     st_progress_add(progress, 1);
+    const st_status status = find_next(all, next);
+
+    /* Noise can hide what a held tone leaves. Then a gain of two standard errors shows that the tone is slower. */
+    if (status != ST_OK || next->stands_out || !lower_limit(all, all->fit, -4)) return status;
+    record_fit(all);
     return find_next(all, next);
 }
 

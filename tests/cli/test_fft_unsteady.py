@@ -138,6 +138,14 @@ def test_steady_tones_at_both_ends_of_the_spectrum(tmp_path, cycles):
     assert ("a peak in row 0 and 7 more has under two cycles" in said) == (cycles < 2)
 
 
+def test_a_noisy_tone_of_under_one_cycle(tmp_path):
+    draw = np.random.default_rng(18)
+    cycles = draw.uniform(0.6, 0.85, 100)
+    rows = np.sin(TURN * (np.outer(cycles, TIME) + draw.random((100, 1)))) + draw.normal(0, 0.3, (100, 1000))
+    found = np.array([row[0, 0] for row in peaks_of_rows(tmp_path, rows, 1)[0]])
+    assert np.median(abs(found - cycles)) < 0.07
+
+
 def test_one_year_of_temperatures(tmp_path):
     angles = TURN * (np.arange(365) / 365 + np.arange(12)[:, None] / 12)
     rows = 12 - 10 * np.cos(angles) + 2 * np.cos(2 * angles + 2.4) + np.random.default_rng(15).normal(0, 2, angles.shape)
