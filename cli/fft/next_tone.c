@@ -29,12 +29,27 @@ int st_peaks_are_near(const st_peak *peaks, int64_t count, double cycles) {
     return 0;
 }
 
+static double highest_power(const st_first_spectrum *of, double cycles, double radius) {
+    const int64_t first = (int64_t)ceil(fmax(ST_TONE_SLOWEST, cycles - radius) * of->bins_per_cycle);
+    const int64_t last = (int64_t)fmin((double)of->last, (cycles + radius) * of->bins_per_cycle);
+    float highest = 0;
+    for (int64_t k = first; k <= last; k++) highest = of->powers[k] > highest ? of->powers[k] : highest;
+    return highest;
+}
+
+int st_is_flank(const st_first_spectrum *first, st_peak tone) {
+    const double here = highest_power(first, tone.cycles, 0.5);
+    if (tone.amplitude < 0.2 * sqrt(here)) return 0; /* it was hidden by the leakage of a tone that is now subtracted */
+    return highest_power(first, tone.cycles, 2) > here;
+}
+
 /* A fit may move far from its start. Starting there again, within `radius` cycles of `start`, would not help. */
 static int is_new(const st_known_tones *known, st_peak tone, double start, double radius) {
     for (int64_t i = 0; i < known->count; i++) {
         if (fabs(known->fitted[i].cycles - tone.cycles) < known->distance) return 0;
         if (fabs(known->seen[i].cycles - start) < radius) return 0;
     }
+    if (known->without_flanks != NULL && st_is_flank(known->without_flanks, tone)) return 0;
     return tone.amplitude > known->least;
 }
 

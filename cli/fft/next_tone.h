@@ -10,6 +10,19 @@
 /* Each fit takes a transform. Tones beyond these are read from one spectrum. */
 enum { ST_MOST_FITS = 64 };
 
+/* A row's periodogram before any tone was subtracted. */
+typedef struct st_first_spectrum {
+    float *powers; /* for bins 0 to last */
+    int64_t last;
+    double bins_per_cycle;
+} st_first_spectrum;
+
+/*
+ * Whether a peak of a residual is only the flank of a higher peak in the first spectrum. A tone that is not steady has a broad peak, of
+ * which a sinusoid removes only the middle.
+ */
+int st_is_flank(const st_first_spectrum *first, st_peak tone);
+
 /* The tones that a search has fitted. */
 typedef struct st_known_tones {
     double least;    /* a weaker amplitude is rounding noise */
@@ -17,6 +30,8 @@ typedef struct st_known_tones {
     int64_t count;
     st_peak fitted[ST_MOST_FITS];
     st_peak seen[ST_MOST_FITS]; /* each as the spectrum showed it before its fit */
+
+    const st_first_spectrum *without_flanks; /* if not NULL, no new tone lies on a flank of this */
 } st_known_tones;
 
 /* Whether one of `count` peaks is within one cycle per span, so that the record does not resolve the two. */

@@ -120,21 +120,42 @@ static int is_burst(const cluster *group, const st_tone_fit *fit, const st_sampl
     return 4 * quiet > POINTS;
 }
 
-void st_tone_clusters_settle(const st_tone_fit *fit, const st_peak *first_fits, const st_periodogram *residual, st_known_tones *known) {
-    int is_collected[ST_TONES_TOGETHER] = {0};
+/* An envelope leaves peaks right beside the first fit. A row of steady tones that is too long for the joint fit does not. */
+static int is_broad_peak(const cluster *group, const st_known_tones *known, st_peak first_fit) {
+    if (st_peak_is_slow(&first_fit)) return 0; /* drift, on whose flank the tones lie */
+    for (int32_t i = 1; i < group->count; i++)
+        if (fabs(known->seen[group->members[i]].cycles - first_fit.cycles) < 1.5) return 1;
+    return 0;
+}
+
+static void restore_first_values(const cluster *group, st_peak first_fit, st_known_tones *known) {
+    known->fitted[group->members[0]] = first_fit;
+    for (int32_t i = 1; i < group->count; i++) {
+        const st_peak *seen = &known->seen[group->members[i]];
+        known->fitted[group->members[i]] = (st_peak){seen->cycles, fmin(seen->amplitude, nextafter(first_fit.amplitude, 0))};
+    }
+}
+
+int st_tone_clusters_settle(const st_tone_fit *fit, const st_peak *first_fits, const st_first_spectrum *spectrum,
+                            const st_periodogram *residual, st_known_tones *known) {
+    int is_collected[ST_TONES_TOGETHER] = {0}, has_broad_peak = 0;
     for (int32_t first = 0; first < fit->count; first++) {
         if (is_collected[first]) continue;
         const cluster group = collect(fit, first, is_collected);
         const double amplitude = first_fits[first].amplitude;
-        if (group.count == 1 || !has_changed(&group, known, first_fits[first])) continue;
+        if (group.count == 1) continue;
         const int is_unsteady = is_crowded(&group, fit, known, amplitude) || leaves_much(&group, fit, residual, amplitude) ||
                                 is_burst(&group, fit, &residual->sums.sampling);
         if (!is_unsteady) continue;
 
-        known->fitted[first] = first_fits[first];
+        if (has_changed(&group, known, first_fits[first])) restore_first_values(&group, first_fits[first], known);
+        if (!is_broad_peak(&group, known, first_fits[first])) continue;
+
+        has_broad_peak = 1;
         for (int32_t i = 1; i < group.count; i++) {
-            const st_peak *seen = &known->seen[group.members[i]];
-            known->fitted[group.members[i]] = (st_peak){seen->cycles, fmin(seen->amplitude, nextafter(amplitude, 0))};
+            st_peak *tone = &known->fitted[group.members[i]];
+            if (st_is_flank(spectrum, *tone)) tone->amplitude = 0;
         }
     }
+    return has_broad_peak;
 }

@@ -33,6 +33,16 @@ static int64_t most_fits(const st_sample_times *sampling) {
     return sampling->count / 6 < ST_MOST_FITS ? sampling->count / 6 : ST_MOST_FITS;
 }
 
+static int open_periodogram(st_tone_search *search, const st_signal *signal, st_context *context) {
+    const int status = st_periodogram_open(&search->periodogram, signal, context, search->scratch);
+    if (status != ST_CLI_OK) return status;
+
+    const st_fourier_sums *sums = &search->periodogram.sums;
+    search->first = (st_first_spectrum){.last = sums->last, .bins_per_cycle = sums->period / sums->sampling.span};
+    search->first.powers = malloc((size_t)(sums->last + 1) * sizeof *search->first.powers);
+    return search->first.powers != NULL ? ST_CLI_OK : st_signal_no_memory(signal);
+}
+
 int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_context *context, int64_t k, int uses_hann) {
     *search = (st_tone_search){.sampling = st_sample_times_of(signal), .k = k, .uses_hann = uses_hann};
     search->rest = malloc((size_t)signal->cols * sizeof *search->rest);
@@ -42,7 +52,7 @@ int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_cont
 
     /* Fitted tones that meet are listed as one. That can hide most of the joint fit, and half of the others. */
     const int may_read_more = 2 * k + ST_TONES_TOGETHER > most_fits(&search->sampling);
-    const int status = uses_hann ? ST_CLI_OK : st_periodogram_open(&search->periodogram, signal, context, search->scratch);
+    const int status = uses_hann ? ST_CLI_OK : open_periodogram(search, signal, context);
     if (status != ST_CLI_OK || !(uses_hann || may_read_more)) return status;
     return st_windowed_open(&search->windowed, signal, context, ST_WINDOW_HANN);
 }
@@ -50,6 +60,7 @@ int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_cont
 void st_tone_search_close(st_tone_search *search) {
     st_periodogram_close(&search->periodogram);
     st_windowed_close(&search->windowed);
+    free(search->first.powers);
     free(search->rest);
     free(search->scratch);
     free(search->found);
@@ -138,6 +149,14 @@ static st_status fit_and_find_next(findings *all, st_next_tone *next, st_progres
     return find_next(all, next);
 }
 
+/* Ends the joint fit. If a tone is not steady, the flanks of broad peaks must not crowd out the other tones. */
+static void settle(findings *all, st_next_tone *next) {
+    const st_tone_search *search = all->search;
+    if (!st_tone_clusters_settle(&all->fit, all->first_fits, &search->first, &search->periodogram, &all->known)) return;
+    all->known.without_flanks = &search->first;
+    *next = st_next_tone_of_periodogram(&search->periodogram, &all->known, search->rest, search->scratch);
+}
+
 /* Writes the fitted tones to search->found, except those that an earlier one stands for. Returns their number. */
 static int64_t list_fitted(const findings *all) {
     const st_known_tones *known = &all->known;
@@ -184,11 +203,13 @@ st_status st_tone_search_run(const st_tone_search *search, double *numbers, doub
     /* The first tones are fitted together. If more are wanted, they are fitted one by one. */
     st_next_tone next = {.stands_out = 0};
     st_status status = find_next(&all, &next);
+    for (int64_t k = 0; k <= search->first.last && status == ST_OK && !search->uses_hann; k++)
+        search->first.powers[k] = (float)search->periodogram.powers[k];
     while (status == ST_OK && can_fit(&all, &next) && all.known.count < ST_TONES_TOGETHER) {
         if (!next.stands_out && list_fitted(&all) >= search->k) break;
         status = fit_and_find_next(&all, &next, progress);
     }
-    if (status == ST_OK && !search->uses_hann) st_tone_clusters_settle(&all.fit, all.first_fits, &search->periodogram, &all.known);
+    if (status == ST_OK && !search->uses_hann) settle(&all, &next);
     const int64_t joint_count = list_fitted(&all);
 
     all.is_one_by_one = 1;

@@ -14,6 +14,7 @@ typedef struct st_tone_search {
     int64_t k;
     int uses_hann;
     st_periodogram periodogram; /* unless uses_hann */
+    st_first_spectrum first;    /* unless uses_hann */
     st_windowed windowed;       /* if uses_hann, or if more tones are wanted than can be fitted */
     double *rest, *scratch;
     st_peak *found;

@@ -77,6 +77,29 @@ def test_a_decaying_tone_has_its_mean_amplitude(tmp_path):
         np.testing.assert_allclose(found[:, 1], lifetimes * (1 - np.exp(-1 / lifetimes)), rtol=0.05)
 
 
+@pytest.mark.parametrize("onset", [0, 0.3])
+def test_the_flanks_of_a_struck_tone_do_not_displace_its_partials(tmp_path, onset):
+    partials, amplitudes = np.array([70.3, 181.7, 290.1, 412.6]), np.array([1, 0.5, 0.2, 0.1])
+    envelopes = (onset <= TIME) * np.exp(-np.geomspace(1, 15, 12)[:, None] * (TIME - onset))
+    rows = envelopes * (amplitudes @ np.sin(TURN * np.outer(partials, TIME - onset)))
+    found = np.array(peaks_of_rows(tmp_path, rows, 4)[0])
+    np.testing.assert_allclose(found[..., 0], [partials] * 12, atol=1)
+    np.testing.assert_allclose(found[..., 1], np.outer(envelopes.mean(1), amplitudes), rtol=0.25)
+
+
+def test_weak_steady_tones_between_strong_ones_are_no_flanks(tmp_path):
+    draw = np.random.default_rng(17)
+    cycles = 20 + 2.5 * np.arange(12)
+    rows = [10 ** draw.uniform(-1.5, 0, 12) @ np.sin(TURN * (np.outer(cycles, TIME) + draw.random((12, 1)))) for _ in range(10)]
+    np.testing.assert_allclose([np.sort(row[:, 0]) for row in peaks_of_rows(tmp_path, rows, 12)[0]], [cycles] * 10, atol=0.4)
+
+
+def test_a_struck_tone_does_not_hide_a_weak_neighbor_of_a_steady_one(tmp_path):
+    steady = np.sin(TURN * 50.5 * TIME) + 0.002 * np.sin(TURN * 58.3 * TIME)
+    found = peaks_of_rows(tmp_path, steady + 0.2 * np.exp(-10 * TIME) * np.sin(TURN * 400 * TIME), 3)[0][0]
+    np.testing.assert_allclose(found[:, 0], [50.5, 400, 58.3], atol=0.1)
+
+
 def test_gliding_tones_are_no_stronger_than_their_spectrum(tmp_path):
     glides = np.linspace(3, 12, 40)[:, None]
     rising = np.exp(-2 * TIME) * np.sin(TURN * (200 + glides * TIME) * TIME)
@@ -100,10 +123,11 @@ def test_a_named_window_discounts_the_ends(tmp_path):
 
 
 def test_later_peaks_of_a_click_do_not_outgrow_the_first(tmp_path):
-    click = np.exp(-((TIME - 0.5) / 0.0015) ** 2) * np.sin(TURN * 250 * TIME) + 0.002 * np.random.default_rng(1).normal(size=1000)
+    t = np.arange(2000) / 1000
+    click = np.exp(-((t - 1) / 0.0015) ** 2) * np.sin(TURN * 250 * t) + 0.002 * np.random.default_rng(1).normal(size=2000)
     few, many = (peaks_of_rows(tmp_path, click, k)[0][0] for k in (3, 400))
     assert len(many) > 100 and many[0, 1] < 1.11 * few[0, 1]
-    assert few[0, 1] == pytest.approx(abs(np.fft.rfft(click, 8000)).max() / 500, rel=0.02)
+    assert few[0, 1] == pytest.approx(abs(np.fft.rfft(click, 16000)).max() / 1000, rel=0.02)
 
 
 def test_nightly_samples_do_not_give_an_alias():
@@ -150,6 +174,13 @@ def test_one_year_of_temperatures(tmp_path):
     angles = TURN * (np.arange(365) / 365 + np.arange(12)[:, None] / 12)
     rows = 12 - 10 * np.cos(angles) + 2 * np.cos(2 * angles + 2.4) + np.random.default_rng(15).normal(0, 2, angles.shape)
     np.testing.assert_allclose([row[0] for row in peaks_of_rows(tmp_path, rows, 1)[0]], [(1, 10)] * 12, rtol=0.3)
+
+
+def test_a_weak_tone_on_a_bend_is_no_flank(tmp_path):
+    cycles = np.arange(11, 24, 0.5)
+    rows = 5 * np.exp(-30 * TIME) + 0.01 * np.sin(TURN * np.outer(cycles, TIME))
+    for found, true in zip(peaks_of_rows(tmp_path, rows, 5)[0], cycles, strict=True):
+        assert abs(found[:, 0] - true).min() < 1
 
 
 def test_a_bend_is_no_larger_than_the_signal(tmp_path):
