@@ -39,6 +39,20 @@ class SlowRuleWarning(UserWarning):
     __module__ = "spiraltorch"
 
 
+_warned_at: dict[str, int] = {}  # for each slow rule's place, the generation of the rules in which it was last named
+
+
+def _warn_of_slow_rule(message: str) -> None:
+    """Name a rule once until the rules are read again. Each context warns by itself, and a program's calls pass through several."""
+    from ._core.errors import warn_caller
+
+    place = message.rpartition(" makes ")[0]
+    generation = _engine._generation()
+    if _warned_at.get(place) != generation:
+        _warned_at[place] = generation
+        warn_caller(message, SlowRuleWarning)
+
+
 class Plan:
     """What plan() answers. Its repr is the explanation: what each source proposed, what was adjusted, and what won.
 

@@ -40,6 +40,19 @@ def test_the_first_slow_call_warns_with_the_text_of_the_explanation() -> None:
 
 
 @pytest.mark.usefixtures("slow_rule")
+def test_a_rule_is_named_once_although_calls_pass_through_several_contexts() -> None:
+    for _ in range(2):
+        with pytest.warns(st.SlowRuleWarning) as caught:
+            st.topk(SCORES, 64, device="cpu")
+            st.devices()  # moves to a context with GPUs, as a program also does after some million elements
+            st.topk(SCORES, 32, device="cpu")
+            st.tensor(SCORES).topk(32)
+
+        assert len(caught) == 1
+        st.reload()
+
+
+@pytest.mark.usefixtures("slow_rule")
 def test_a_tensors_method_warns_too() -> None:
     with warnings.catch_warnings():
         warnings.simplefilter("error", st.SlowRuleWarning)

@@ -68,16 +68,10 @@ static int is_slow_rule(const char *warning) {
 static int emit_warning(const char *text) {
     if (!is_slow_rule(text)) return PyErr_WarnFormat(PyExc_RuntimeWarning, 1, "%s", text);
 
-    PyObject *module = PyImport_ImportModule("spiraltorch.planning");
-    PyObject *category = module != NULL ? PyObject_GetAttrString(module, "SlowRuleWarning") : NULL;
-    Py_XDECREF(module);
-    if (category == NULL) return -1;
-
     /* The text can name a file whose path is not UTF-8. "%s" replaces such bytes, where the format "s" would fail. */
-    PyObject *result = st_py_call_with("spiraltorch._core.errors", "warn_caller", "(NO)", PyUnicode_FromFormat("%s", text), category);
+    PyObject *result = st_py_call_with("spiraltorch.planning", "_warn_of_slow_rule", "(N)", PyUnicode_FromFormat("%s", text));
     const int status = result != NULL ? 0 : -1;
     Py_XDECREF(result);
-    Py_DECREF(category);
     return status;
 }
 
