@@ -60,6 +60,40 @@ def test_quantiles(monkeypatch, max_bounded):
     np.testing.assert_equal(quantiles(table, table.take(np.arange(3000)[::-1])), expected)
 
 
+def percentiles_of_equal_groups(partitions, rows):
+    """Return the bytes of both shuffles as a share of the table's, and whether the driver gets bounds. Each partition has 4 groups."""
+    job = tasks.QuantileJob(GroupQuantiles(np.linspace(0, 1, 100).tolist(), "linear", "greatest"), 1, 1, True, ["bigint", "double"])
+    values = np.random.default_rng(0).normal(size=(partitions * rows, 4))
+    parts = pa.table({"k": np.arange(values.size) % 4, "v": values.ravel()}).to_batches(4 * rows)
+
+    summaries = [batch for part in parts for batch in job.summarize([part])]
+    first = next(job.bound(summaries))["data"][0].as_py()
+    bounds = pickle.loads(first)[1]
+    counts = [batch for part in parts for batch in job.count(bounds, [part])]
+
+    found = pa.Table.from_batches(job.finish({0: first}, counts)).sort_by("_0")
+    assert found["_1"].to_pylist() == st.quantile(values, job.steps.q, 0).T.tolist()
+    return sum(batch.nbytes for batch in summaries + counts) / values.nbytes, bounds is not None
+
+
+def test_a_table_of_percentiles_shuffles_less_than_the_table():
+    assert percentiles_of_equal_groups(2, 50_000)[0] < 0.4
+    assert percentiles_of_equal_groups(8, 64 * 100)[0] < 1 < percentiles_of_equal_groups(8, 64 * 100 - 1)[0]
+
+
+def test_a_huge_group_among_many_large_ones_sends_few_rows():
+    job = tasks.QuantileJob(GroupQuantiles([0.1, 0.5, 0.9], "linear", "greatest"), 1, 1, True, ["bigint", "double"])
+    random, keys = np.random.default_rng(0), np.repeat(np.arange(101), [200_000] + [1600] * 100)
+    parts = [pa.record_batch({"k": keys, "v": random.random(len(keys))}) for _ in range(4)]
+    first = next(job.bound([batch for part in parts for batch in job.summarize([part])]))["data"][0].as_py()
+    counts = merge([pickle.loads(batch["data"][0].as_py()) for part in parts for batch in job.count(pickle.loads(first)[1], [part])])
+    assert np.count_nonzero(counts.tables[0, "values inside"][0] == 0) < 4 * 4.5 * np.sqrt(200_000 * 3)
+
+
+def test_the_driver_gets_bounds_only_for_very_large_groups():
+    assert [percentiles_of_equal_groups(2, rows)[1] for rows in (256 * 100 - 1, 256 * 100)] == [False, True]
+
+
 @pytest.mark.parametrize("key", [0, 7])
 def test_one_changed_value_raises(key):
     table = skewed_table(3000).drop_null()

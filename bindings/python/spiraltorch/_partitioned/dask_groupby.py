@@ -6,7 +6,7 @@ import importlib
 import math
 import operator
 from collections.abc import Collection, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -22,6 +22,7 @@ from .group_messages import KeyColumns, Message, merge, renumber, split
 from .partial_groups import GroupQuantiles, Partition, Result
 from .partial_topk import top_rows
 from .shards import numbers_of, task, unified
+from .withheld_groups import count_rows, split_bounds, withhold
 
 _FAN_IN = 16  # partitions per bucket, and per task that merges top rows
 _MAX_BUCKETS = 128
@@ -112,25 +113,52 @@ def _read(part: Any, key_count: int) -> Partition | None:
 
 def _summarize(part: Any, key_count: int, steps: GroupQuantiles) -> Message | None:
     partition = _read(part, key_count)
-    return None if partition is None else steps.summarize(partition)
+    return None if partition is None else steps.summarize(partition, steps.very_large_rows)
 
 
 def _merged(messages: Sequence[Message | None]) -> Message | None:
     filled = [each for each in messages if each is not None]
+    if len(filled) == 1:
+        return filled[0]
     return merge(filled) if filled else None
 
 
 def _split(messages: list[Message | None], buckets: int, hold: Step) -> list[list[Any]]:
     """Return what each bucket gets from a batch of partitions. Merging comes first, since every piece costs a pandas Series per key."""
-    filled = [each for each in messages if each is not None]
-    if buckets == 1 or not filled:
-        return [filled] * buckets
-    return [[hold(piece)] for piece in split(merge(filled), buckets).values()]
+    if buckets == 1:
+        return [[each for each in messages if each is not None]]
+    message = _merged(messages)
+    return [[]] * buckets if message is None else [[hold(piece)] for piece in split(message, buckets).values()]
 
 
-def _reduce(summaries: list[list[Any]], steps: GroupQuantiles) -> tuple[Result | None, Message | None]:
-    summary = _merged([dask_spill.read(each) for some in summaries for each in some])
-    return (None, None) if summary is None else (steps.complete(summary), steps.bound(summary))
+def _split_summaries(summaries: list[Message | None], buckets: int, hold: Step, steps: GroupQuantiles, min_rows: int) -> list[Any]:
+    """Return what _split does, and then the rows that the batch withholds, or None. A single batch has all rows in one task anyway."""
+    if buckets == 1 or (summary := _merged(summaries)) is None:
+        return [*_split(summaries, buckets, hold), None]
+    summary, withheld = withhold(summary, steps, min_rows)
+    return [*_split([summary], buckets, hold), hold(withheld)]
+
+
+class _Reduced(NamedTuple):
+    """What the first pass gives for one bucket. withheld_groups.py explains the two kinds of bounds."""
+
+    complete: Result | None
+    pending: tuple[Message | None, list[list[Any]]]  # all bounds, and for each batch the counts of the rows that it has sent
+    bounds_to_read: Message | None
+    bounds_withheld: Message | None
+
+
+def _reduce(batches: list[list[Any]], steps: GroupQuantiles, hold: Step) -> _Reduced:
+    summary = _merged([dask_spill.read(each) for batch in batches for each in batch])
+    if summary is None:
+        return _Reduced(None, (None, []), None, None)
+
+    bounds = steps.bound(summary)
+    to_read, withheld = split_bounds(bounds, summary)
+    counts: list[list[Any]] = [[] for _ in batches]
+    if withheld is not None:
+        counts = [[hold(count_rows(dask_spill.read(each), withheld, steps)) for each in batch] for batch in batches]
+    return _Reduced(steps.complete(summary), (bounds, counts), to_read, withheld)
 
 
 def _count(part: Any, bounds: Message, key_count: int, steps: GroupQuantiles) -> Message | None:
@@ -138,10 +166,15 @@ def _count(part: Any, bounds: Message, key_count: int, steps: GroupQuantiles) ->
     return None if partition is None else steps.count(partition, bounds)
 
 
-def _finish(bounds: Message | None, counts: list[list[Any]], steps: GroupQuantiles) -> Result | None:
+def _count_withheld(rows: Any, bounds: Message | None, steps: GroupQuantiles) -> Message | None:
+    return None if bounds is None else count_rows(dask_spill.read(rows), bounds, steps)
+
+
+def _finish(pending: tuple[Message | None, list[list[Any]]], batches: list[list[Any]], steps: GroupQuantiles) -> Result | None:
+    bounds, counted_here = pending
     if bounds is None:
         return None
-    result = steps.finish(bounds, [dask_spill.read(each) for some in counts for each in some])
+    result = steps.finish(bounds, [dask_spill.read(each) for own, sent in zip(counted_here, batches, strict=True) for each in own + sent])
     if result is None:
         raise _engine.Error(f"x: {CHANGED}; {KEEP_IN_DASK}")
     return result
@@ -189,13 +222,39 @@ def _items(tasks: dict[Key, Any], sequences: list[Key], position: int, name: str
     return _add(tasks, name, [(getter, key) for key in sequences])
 
 
-def _exchange(tasks: dict[Key, Any], messages: list[Key], hold: Step) -> list[list[Key]]:
-    """Return the inputs of each bucket's reducer, in the order of the partitions. Splitting several at a time keeps the graph small."""
-    starts = range(0, len(messages), _FAN_IN)
-    buckets = min(len(starts), _MAX_BUCKETS)
-    step = task(_split, buckets=buckets, hold=hold)
-    batches = _add(tasks, "split", [(step, messages[start:start + _FAN_IN]) for start in starts])
-    return [_items(tasks, batches, bucket, "bucket") for bucket in range(buckets)]
+def _in_batches(messages: list[Key]) -> list[list[Key]]:
+    """Splitting the messages of several partitions at a time keeps the graph small."""
+    return [messages[start:start + _FAN_IN] for start in range(0, len(messages), _FAN_IN)]
+
+
+def _by_bucket(tasks: dict[Key, Any], splits: list[Key], buckets: int) -> list[list[Key]]:
+    """Return the inputs of each bucket's reducer, in the order of the partitions."""
+    return [_items(tasks, splits, bucket, "bucket") for bucket in range(buckets)]
+
+
+def _quantile_tasks(passes: TwoPasses, partitions: int, key_count: int, steps: GroupQuantiles) -> tuple[dict[Key, Any], list[Key]]:
+    """Return the tasks of both passes, and the keys of those that give a Result or None."""
+    summaries, counts = new_keys("summarize", partitions), new_keys("count", partitions)
+    buckets = min(len(_in_batches(summaries)), _MAX_BUCKETS)
+
+    tasks = passes.first(task(_summarize, key_count=key_count, steps=steps), summaries)
+    step = task(_split_summaries, buckets=buckets, hold=passes.hold, steps=steps, min_rows=_FAN_IN * steps.large_rows)
+    splits = _add(tasks, "split", [(step, batch) for batch in _in_batches(summaries)])
+    step = task(_reduce, steps=steps, hold=passes.hold)
+    reduced = _add(tasks, "reduce", [(step, inputs) for inputs in _by_bucket(tasks, splits, buckets)])
+    complete, pending, to_read, withheld = (_items(tasks, reduced, position, name) for position, name in enumerate(_Reduced._fields))
+
+    # Merged bounds are None if no group is of their kind. The tasks that count then do nothing.
+    all_to_read, all_withheld = _add(tasks, "merged", [(task(_merged), to_read), (task(_merged), withheld)])
+    tasks |= passes.second(task(_count, key_count=key_count, steps=steps), counts, [all_to_read] * partitions)
+    step = task(_count_withheld, steps=steps)
+    batch_counts = _add(tasks, "count-withheld", [(step, rows, all_withheld) for rows in _items(tasks, splits, buckets, "withheld")])
+
+    step = task(_split, buckets=buckets, hold=passes.hold)
+    splits = _add(tasks, "split", [(step, [*batch, own]) for batch, own in zip(_in_batches(counts), batch_counts, strict=True)])
+    step = task(_finish, steps=steps)
+    finished = _add(tasks, "finish", [(step, *inputs) for inputs in zip(pending, _by_bucket(tasks, splits, buckets), strict=True)])
+    return tasks, complete + finished
 
 
 def _optimized(table: Any) -> tuple[Any, list[Key], Collection[Key]]:
@@ -265,21 +324,13 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     graph, parts, calls = _optimized(table)
     steps = GroupQuantiles(points.reshape(-1).tolist(), method, nan)
     passes = TwoPasses(graph, parts, calls, math.nan, _calls_run_once, lambda lineage: lineage.tasks)
-
-    summaries, counts = new_keys("summarize", len(parts)), new_keys("count", len(parts))
-    tasks = passes.first(task(_summarize, key_count=len(keys), steps=steps), summaries)
-    reduced = _add(tasks, "reduce", [(task(_reduce, steps=steps), inputs) for inputs in _exchange(tasks, summaries, passes.hold)])
-    complete, bounds = _items(tasks, reduced, 0, "complete"), _items(tasks, reduced, 1, "bounds")
-    all_bounds = _add(tasks, "merged", [(task(_merged), bounds)])  # None if every group was sent whole
-    tasks |= passes.second(task(_count, key_count=len(keys), steps=steps), counts, all_bounds * len(parts))
-    buckets = zip(bounds, _exchange(tasks, counts, passes.hold), strict=True)
-    finished = _add(tasks, "finish", [(task(_finish, steps=steps), *inputs) for inputs in buckets])
+    tasks, results = _quantile_tasks(passes, len(parts), len(keys), steps)
 
     levels = [each._meta for each in keys] + [pandas.Series(dtype="f8")] * points.ndim
     index = pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else pandas.Index(levels[0])
     like = _labeled([np.empty(0, dtype) for dtype in dtypes], index, x._meta)
     name = new_name("assemble")
-    tasks[name] = (task(_assemble, q=points.tolist(), like=like, holder=_Holder(table)), complete + finished)
+    tasks[name] = (task(_assemble, q=points.tolist(), like=like, holder=_Holder(table)), results)
     found = delayed.Delayed(name, with_layer(graph, name, tasks, graph.layers, passes.annotations))
     return frames.from_delayed([found], meta=like, verify_meta=False)
 

@@ -128,6 +128,30 @@ class Message:
         return 16 * len(self.keys) + sum(column.nbytes for table in self.tables.values() for column in table)
 
 
+def kept_rows(table: Table, is_kept: NDArray) -> Table:
+    """Return the rows for which is_kept is true, without a copy if that is all of them."""
+    if is_kept.all():
+        return table
+    rows = np.flatnonzero(is_kept)
+    return tuple(column.take(rows, 0) for column in table)
+
+
+def of_groups(table: Table, is_kept: NDArray) -> Table:
+    """Return the rows of some groups, which keep their numbers."""
+    if is_kept.all():
+        return table
+    return kept_rows(table, is_kept.take(table[0])) if is_kept.any() else tuple(column[:0].copy() for column in table)
+
+
+def select(message: Message, is_kept: NDArray) -> Message:
+    """Return a message with only some of the groups."""
+    tables = {}
+    for name, table in message.tables.items():
+        groups, *columns = of_groups(table, is_kept)
+        tables[name] = (renumber(groups, is_kept), *columns)
+    return Message(message.keys.take(np.flatnonzero(is_kept)), tables, message.probes)
+
+
 def _bucket_order(buckets: NDArray, count: int) -> tuple[NDArray, NDArray]:
     """Return the rows in stable order of their buckets, and the offset of each bucket. NumPy sorts narrow integers by counting."""
     order = np.argsort(buckets, kind="stable")

@@ -13,7 +13,7 @@ Groups that were never sampled need only `complete`. Messages (group_messages.py
 
     values          group, element
     values sampled  group, element, rank distance to the next sample, and from the previous one
-    values inside   group, element, number of the quantile
+    values inside   group, element; once, even if it is between the bounds of several quantiles
     totals          group, elements, elements that are not NaN, checksum
     bounds          group, lower bounds, upper bounds, elements, elements that are not NaN, checksum
     counts          group, elements up to each lower bound
@@ -32,12 +32,15 @@ from .. import _engine
 from .._inputs.base import NDArray
 from .._inputs.columns import Column
 from .checksums import row_checksums
-from .group_messages import KeyColumns, Message, Table, merge, mixed, renumber
+from .group_messages import KeyColumns, Message, Table, kept_rows, merge, mixed, of_groups, renumber
 from .._select.group_operations import Groups, Quantiles
 from .partial_topk import sort_order
+from .sorted_runs import MANY_QUANTILES, joined_ranges, search_runs, sorted_groups
 from .two_pass_quantile import between, like_bounds, places_of, result_dtype
 
 MIN_SAMPLED = 512  # rows of a group in one partition, per quantile. From here on, two passes send less than a quarter of the bytes
+_FULL_QUANTILES = 8  # at most this many quantiles need MIN_SAMPLED rows each. With more, a huge group would pass for a small one
+_MIN_SHARE = 1 / 8  # of MIN_SAMPLED, for any number of quantiles. Two passes then send at most about half of the rows
 
 
 class Partition(NamedTuple):
@@ -69,20 +72,6 @@ def _sizes(groups: NDArray, count: int) -> NDArray:
     return np.array([len(groups)]) if count == 1 else np.bincount(groups, minlength=count)
 
 
-def _rows(table: Table, is_kept: NDArray) -> Table:
-    if is_kept.all():
-        return table
-    rows = np.flatnonzero(is_kept)
-    return tuple(column.take(rows, 0) for column in table)
-
-
-def _of_groups(table: Table, is_kept: NDArray) -> Table:
-    """Return the rows of some groups."""
-    if is_kept.all():
-        return table
-    return _rows(table, is_kept.take(table[0])) if is_kept.any() else tuple(column[:0].copy() for column in table)
-
-
 def _checksums(groups: NDArray, values: NDArray, count: int) -> NDArray:
     """Return a checksum of each group's elements that does not depend on their order."""
     sums = np.zeros(count, "u8")
@@ -94,7 +83,7 @@ def _checksums(groups: NDArray, values: NDArray, count: int) -> NDArray:
 
 def _totals(groups: NDArray, values: NDArray, count: int) -> tuple[Table, Table]:
     """Return the table "totals" with a row for every group, and the elements that are not NaN."""
-    numbers = _rows((groups, values), values == values)
+    numbers = kept_rows((groups, values), values == values)
     lengths = _sizes(groups, count)
     counts = lengths if len(numbers[0]) == len(groups) else _sizes(numbers[0], count)
     return (np.arange(count, dtype="i4"), lengths, counts, _checksums(numbers[0], numbers[1], count)), numbers
@@ -125,6 +114,44 @@ def _has_negative_zero(values: NDArray) -> bool:
     return values.dtype.kind == "f" and bool(np.signbit(values[values == 0]).any())
 
 
+def _count_by_scans(groups: NDArray, values: NDArray, lower: NDArray, upper: NDArray) -> tuple[NDArray, Table]:
+    """Return the number of elements up to each lower bound, and the table "values inside". The bounds have shape (groups, quantiles)."""
+    count = len(lower)
+    groups = groups if count == 1 else groups.astype(np.intp)  # or NumPy would convert them for each lookup
+
+    counts, is_inside = np.empty(lower.shape, "i8"), np.zeros(len(values), bool)
+    for number in range(lower.shape[1]):
+        if count == 1:  # a single group needs no lookup of each element's bounds
+            is_low = values <= lower[0, number]
+            counts[0, number], is_under = np.count_nonzero(is_low), values < upper[0, number]
+        else:
+            is_low = values <= lower[:, number].take(groups)
+            counts[:, number], is_under = np.bincount(groups, is_low, count), values < upper[:, number].take(groups)
+        is_inside |= is_under > is_low  # under the upper bound, and not at or below the lower one
+
+    rows = np.flatnonzero(is_inside)
+    return counts, (groups[rows].astype("i4"), values[rows])
+
+
+def _between_bounds(runs: NDArray, sizes: NDArray, lower: NDArray, upper: NDArray) -> tuple[NDArray, NDArray]:
+    """Return where the elements strictly between each pair of bounds start and end in the groups' runs. All are (groups, quantiles)."""
+    starts = search_runs(runs, sizes, lower.T, "right").T
+    return starts, np.maximum(search_runs(runs, sizes, upper.T, "left").T, starts)
+
+
+def _count_by_sorting(groups: NDArray, values: NDArray, sizes: NDArray, lower: NDArray, upper: NDArray) -> tuple[NDArray, Table]:
+    """Return what _count_by_scans does, except for the order of unequal elements. sizes has the number of elements in each group."""
+    runs = sorted_groups(groups, values, sizes)
+    starts, ends = _between_bounds(runs, sizes, lower, upper)
+
+    # The ranges may overlap. Ordered by their starts, each one adds only what lies beyond all earlier ones.
+    order = np.argsort(starts, axis=None)
+    reached = np.maximum.accumulate(ends.take(order))
+    firsts = np.maximum(starts.take(order), np.append(0, reached[:-1]))
+    inside = np.repeat((order // lower.shape[1]).astype("i4"), reached - firsts), runs.take(joined_ranges(firsts, reached - firsts))
+    return starts - (np.cumsum(sizes) - sizes)[:, None], inside
+
+
 def _engine_quantiles(groups: NDArray, values: NDArray, count: int, q: Any, method: Any, nan: Any) -> NDArray:
     if count == 1 and len(values) > 0:
         return np.asarray(_engine.quantile(values, q, method=method, nan=nan))[:, None]
@@ -143,22 +170,34 @@ class GroupQuantiles:
 
     # ---- The first pass ----
 
-    def summarize(self, partition: Partition) -> Message:
+    @property
+    def large_rows(self) -> int:
+        """The rows from which a group of a partition is sampled."""
+        points = max(len(self.q), 1)
+        return math.ceil(self.min_sampled * max(min(points, _FULL_QUANTILES), points * _MIN_SHARE))
+
+    @property
+    def very_large_rows(self) -> int:
+        """The rows from which two passes save so much that they are worth reading an input again, or bounds on a driver."""
+        return self.min_sampled * max(len(self.q), 1)
+
+    def summarize(self, partition: Partition, min_rows: int) -> Message:
+        """min_rows: the rows from which a group is sampled."""
         count = len(partition.keys)
         is_large = np.zeros(count, bool)
         for groups, values in partition.columns:
             if self.nan == "error" and len(values) > 0:
                 _engine.topk(values, 1, nan="error")  # raises the engine's error if there is a NaN
-            is_large |= _sizes(groups, count) >= self.min_sampled * max(len(self.q), 1)
+            is_large |= _sizes(groups, count) >= min_rows
 
         # Send the elements of small groups, and only the totals and a sample of large ones.
         message = Message(partition.keys, {}, _probes(partition))
         for column, table in enumerate(partition.columns):
-            message.tables[column, "values"] = _of_groups(table, ~is_large)
+            message.tables[column, "values"] = of_groups(table, ~is_large)
             if is_large.any():
-                groups, values = _of_groups(table, is_large)
+                groups, values = of_groups(table, is_large)
                 totals, (groups, values) = _totals(groups, values, count)
-                message.tables[column, "totals"] = _of_groups(totals, is_large)
+                message.tables[column, "totals"] = of_groups(totals, is_large)
                 message.tables[column, "values sampled"] = self._sample(groups, values, totals[2])
                 if _has_negative_zero(values):
                     message.tables[column, "negative zeros"] = (np.flatnonzero(is_large),)
@@ -166,10 +205,19 @@ class GroupQuantiles:
 
     def _sample(self, groups: NDArray, values: NDArray, sizes: NDArray) -> Table:
         """Select elements at evenly spaced ranks of each group, including the first and the last."""
-        groups, present = renumber(groups, sizes > 0), np.flatnonzero(sizes)
-        sizes = sizes[present]
+        # A larger group needs more samples, or its bounds would enclose most of it. Sizes within a factor of 4 share one call.
+        tables: list[Table] = []
+        is_left = sizes > 0
+        while is_left.any() or not tables:
+            is_alike = is_left & (4 * sizes > sizes.max(initial=0, where=is_left))
+            own = (groups, values) if np.array_equal(is_alike, sizes > 0) else of_groups((groups, values), is_alike)
+            tables.append(self._sample_alike(renumber(own[0], is_alike), own[1], np.flatnonzero(is_alike), sizes[is_alike]))
+            is_left &= ~is_alike
+        return tuple(map(np.concatenate, zip(*tables, strict=True)))
 
-        shares = np.linspace(0, 1, math.ceil(math.sqrt(len(values) / max(len(sizes), 1) * len(self.q)) / 2) + 2)
+    def _sample_alike(self, groups: NDArray, values: NDArray, present: NDArray, sizes: NDArray) -> Table:
+        """Select equally many elements of each group. present has the groups' numbers in the partition."""
+        shares = np.linspace(0, 1, math.ceil(math.sqrt(int(sizes.max(initial=0)) * len(self.q)) / 2) + 2)
         samples = _engine_quantiles(groups, values, len(sizes), shares, "lower", "propagate")
         ranks = np.floor(shares[:, None] * (sizes - 1)).astype("i8")  # as the method defines it
 
@@ -191,13 +239,15 @@ class GroupQuantiles:
     def bound(self, summary: Message, limit: int | None = None) -> Message | None:
         """Return the bounds of the sampled groups of a merged summary, or None if there are none.
 
-        limit: keep only so many of the largest. The second pass must then send the others.
+        limit: keep only very large groups, and only so many of the largest. The second pass must then send the others.
         """
         is_sampled = self._is_sampled(summary)
-        if limit is not None and np.count_nonzero(is_sampled) > limit:
+        if limit is not None and is_sampled.any():
             sent = [summary.tables[column, "totals"] for column in range(len(summary.probes))]
-            sizes = np.sum([_sums(each[0], each[1], len(is_sampled)) for each in sent], axis=0)
-            is_sampled = np.isin(np.arange(len(is_sampled)), _engine.topk(sizes, limit).indices)
+            sizes = np.array([_sums(each[0], each[1], len(is_sampled)) for each in sent])
+            is_sampled = sizes.max(axis=0) >= self.very_large_rows
+            if np.count_nonzero(is_sampled) > limit:
+                is_sampled = np.isin(np.arange(len(is_sampled)), _engine.topk(sizes.sum(axis=0) * is_sampled, limit).indices)
 
         sampled = np.flatnonzero(is_sampled)
         if len(sampled) == 0:
@@ -205,10 +255,10 @@ class GroupQuantiles:
 
         bounds = Message(summary.keys.take(sampled), {}, summary.probes)
         for column in range(len(summary.probes)):
-            totals, (groups, values) = _summed_totals(summary, column, _of_groups(summary.tables[column, "values"], is_sampled))
+            totals, (groups, values) = _summed_totals(summary, column, of_groups(summary.tables[column, "values"], is_sampled))
             lengths, numbers, checksums = (total[sampled] for total in totals)
             ones = np.ones(len(values), "i8")  # an element that was sent is its own sample
-            samples = _of_groups(summary.tables[column, "values sampled"], is_sampled)
+            samples = of_groups(summary.tables[column, "values sampled"], is_sampled)
             samples = tuple(map(np.concatenate, zip(samples, (groups, values, ones, ones), strict=True)))
 
             lower, upper = self._bounds_of(samples, lengths, numbers)
@@ -239,7 +289,7 @@ class GroupQuantiles:
         count = len(result.keys)
 
         for column in range(len(message.probes)):
-            groups, values = _of_groups(message.tables[column, "values"], is_whole)
+            groups, values = of_groups(message.tables[column, "values"], is_whole)
             groups = renumber(groups, is_whole)
             if self.nan != "greatest":
                 result.values.append(_engine_quantiles(groups, values, count, self.q, self.method, self.nan))
@@ -274,11 +324,11 @@ class GroupQuantiles:
 
         for column, table in enumerate(partition.columns):
             if sends_others:
-                message.tables[column, "values"] = _of_groups(table, ~is_bounded)
+                message.tables[column, "values"] = of_groups(table, ~is_bounded)
             if bounds is None or len(bounded) == 0:
                 continue
 
-            groups, values = _of_groups(table, is_bounded)
+            groups, values = of_groups(table, is_bounded)
             groups = renumber(groups, is_bounded)
             lower, upper = (each[position[bounded]] for each in bounds.tables[column, "bounds"][1:3])
             message.probes[column] = bounds.probes[column]
@@ -287,23 +337,12 @@ class GroupQuantiles:
         return message
 
     def _count_column(self, groups: NDArray, values: NDArray, lower: NDArray, upper: NDArray) -> dict[str, Table]:
-        count = len(lower)
-        totals, (groups, values) = _totals(groups, values, count)
-        groups = groups if count == 1 else groups.astype(np.intp)  # or NumPy would convert them for each lookup
-
-        counts, inside = np.empty(lower.shape, "i8"), [np.empty(0, "i8")]
-        for number in range(len(self.q)):
-            if count == 1:  # a single group needs no lookup of each element's bounds
-                is_low = values <= lower[0, number]
-                counts[0, number], is_under = np.count_nonzero(is_low), values < upper[0, number]
-            else:
-                is_low = values <= lower[:, number].take(groups)
-                counts[:, number], is_under = np.bincount(groups, is_low, count), values < upper[:, number].take(groups)
-            inside.append(np.flatnonzero(is_under > is_low))  # under the upper bound, and not at or below the lower one
-
-        rows = np.concatenate(inside)
-        quantile = np.repeat(np.arange(len(self.q), dtype=np.min_scalar_type(len(self.q))), [len(each) for each in inside[1:]])
-        return {"totals": totals, "counts": (totals[0], counts), "values inside": (groups[rows].astype("i4"), values[rows], quantile)}
+        totals, (groups, values) = _totals(groups, values, len(lower))
+        if len(self.q) >= MANY_QUANTILES:
+            counts, inside = _count_by_sorting(groups, values, totals[2], lower, upper)
+        else:
+            counts, inside = _count_by_scans(groups, values, lower, upper)
+        return {"totals": totals, "counts": (totals[0], counts), "values inside": inside}
 
     def finish(self, bounds: Message, counts: Sequence[Message]) -> Result | None:
         """Return the quantiles of the groups with bounds, or None if the passes saw different elements. The arguments are of one bucket."""
@@ -316,20 +355,19 @@ class GroupQuantiles:
             if (column, "counts") not in message.tables or not all(map(np.array_equal, totals, (each[:count] for each in seen))):
                 return None
 
-            # Sort the elements between the bounds, with one slot for each pair of group and quantile.
+            # Sort each group's elements, and find those between the bounds of each quantile.
             groups, terms = message.tables[column, "counts"]
             up_to_lower = _sums(groups, terms, count)
-            groups, values, quantile = message.tables[column, "values inside"]
-            slots = groups.astype("i8") * len(self.q) + quantile
-            ordered = values.take(sort_order([slots, values]))
-            sizes = np.bincount(slots, minlength=lower.size).reshape(lower.shape)
-            starts = np.cumsum(sizes).reshape(lower.shape) - sizes
+            groups, values = message.tables[column, "values inside"]
+            sizes = _sizes(groups, count)
+            ordered = sorted_groups(groups, values, sizes)
+            starts, ends = _between_bounds(ordered, sizes, lower, upper)
 
-            # A rank is either among the sorted elements of its slot, or falls on the lower or the upper bound.
+            # A rank is either among these elements, or falls on the lower or the upper bound.
             below, above, way, is_nan = self._ranks(totals[0], totals[1])
             neighbors = []
             for ranks in (below.T - up_to_lower, above.T - up_to_lower):
-                elements, is_inside = np.where(ranks < 0, lower, upper), (ranks >= 0) & (ranks < sizes)
+                elements, is_inside = np.where(ranks < 0, lower, upper), (ranks >= 0) & (starts + ranks < ends)
                 elements[is_inside] = ordered[(starts + ranks)[is_inside]]
                 neighbors.append(elements.T)
 

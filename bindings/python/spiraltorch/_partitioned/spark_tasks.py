@@ -155,7 +155,7 @@ class QuantileJob:
 
     def summarize(self, batches: Iterable[Any]) -> Iterator[Any]:
         for partition in self._partitions(batches):
-            yield _sent(split(self.steps.summarize(partition), self.buckets, keep_empty=False))
+            yield _sent(split(self.steps.summarize(partition, self.steps.large_rows), self.buckets, keep_empty=False))
 
     def bound(self, batches: Iterable[Any]) -> Iterator[Any]:
         """Yield the fingerprint and the bounds of each bucket, for the driver."""

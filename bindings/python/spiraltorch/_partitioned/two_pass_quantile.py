@@ -2,7 +2,7 @@
 """Exact two-pass quantiles of partitioned data, for Dask workers and PartialQuantile. shards.py defines the terms.
 
 The first pass selects elements at evenly spaced ranks from each chunk (regular sampling), which bound each quantile. The second pass counts
-the elements below the bounds and gathers those between them.
+the elements below the bounds and gathers those between them. It scans a chunk once for each quantile, or for many quantiles sorts it once.
 
 Example: find rank 6, counting from 0, in the chunks 0 2 4 6 8 and 1 3 5 7 9. The samples are 0 4 8 and 1 5 9. They show that at most 4 + 2
 = 6 elements are below 5, so the answer is at least 5. Likewise it is at most 8. The second pass counts 5 elements below 5 and gathers 6 and
@@ -24,8 +24,10 @@ from .._engine import quantile, topk
 from .checksums import CHANGED, KEEP_IN_DASK, row_checksums
 from .._select.datetimes import between as between, is_time
 from .shards import cell, check_no_nan, counted, grid_of, in_rows, starts_of, unified, widened
+from .sorted_runs import MANY_QUANTILES, joined_ranges, search_runs, sorted_rows
 
 _KEEP_FIXED = f"keep the data fixed. In Dask, {KEEP_IN_DASK}"
+_BATCH_ELEMENTS = 1 << 17  # the last step takes as many quantiles at a time as have about this many gathered elements
 
 # ---- the first pass -------------------------------------------------------------------------------------------
 
@@ -108,10 +110,9 @@ class Bounds:
 
 def count_upto(ascending: Any, ranks: Any) -> Any:
     """For each column, count the entries of ascending that are at most each entry of ranks."""
-    # Loop in Python over the shorter axis of `ranks`.
-    if ranks.shape[0] > ranks.shape[1]:
-        columns = [np.searchsorted(column, wanted, "right") for column, wanted in zip(ascending.T, ranks.T, strict=True)]
-        return np.array(columns, dtype="i8").reshape(ranks.shape[::-1]).T
+    samples, rows = ascending.shape
+    if len(ranks) >= MANY_QUANTILES or len(ranks) > rows:
+        return search_runs(ascending.T.ravel(), np.full(rows, samples), ranks, "right") - np.arange(rows) * samples
     return np.array([np.count_nonzero(ascending <= wanted, axis=0) for wanted in ranks], dtype="i8").reshape(ranks.shape)
 
 
@@ -225,16 +226,12 @@ def like_bounds(values: Any, least: Any) -> Any:
     return values.astype(least.dtype, copy=False)
 
 
-def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
-    bounds = cells.item()
-    rows = in_rows(x, axes)
-    if rows.shape[:-1] != bounds.batch:
-        raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
+def _encloses_zero(least: Any, most: Any) -> Any:
+    """Return whether each pair of bounds encloses a zero that may have a sign."""
+    return np.zeros(least.shape, bool) if least.dtype.kind in "iuMm" else (least <= 0) & (most >= 0)
 
-    uncast = rows.reshape(bounds.numbers.size, rows.shape[-1])
-    rows = like_bounds(uncast, bounds.least)
-    region = tuple(x.shape[axis] for axis in axes) or (1,)
 
+def _count_by_scans(rows: Any, bounds: Bounds, region: tuple[int, ...]) -> Counts:
     counts = np.zeros((4, *bounds.below.shape), dtype="i8")
     elements, zeros = [], []
     for i, (least, most) in enumerate(zip(bounds.least, bounds.most, strict=True)):
@@ -247,12 +244,44 @@ def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
         equal, at_bounds = (np.bincount(row[some], minlength=len(rows)) for some in (is_least, ~is_inside))
         counts[:, i] = under, equal, under + near_of_row, near_of_row - at_bounds
         elements.append(values[is_inside])
-
-        has_zero = rows.dtype.kind not in "iuMm" and bool(((least <= 0) & (most >= 0)).any())
-        zeros.append(zeros_of(row, column, values, len(rows), region) if has_zero else None)
+        zeros.append(zeros_of(row, column, values, len(rows), region) if _encloses_zero(least, most).any() else None)
 
     below, equal, upto, inside = counts
-    return cell(Counts(region, below, equal, upto, inside, elements, zeros, row_checksums(uncast)), x.ndim)
+    return Counts(region, below, equal, upto, inside, elements, zeros)
+
+
+def _count_by_sorting(rows: Any, bounds: Bounds, region: tuple[int, ...]) -> Counts:
+    runs, sizes = sorted_rows(rows).ravel(), np.full(len(rows), rows.shape[1])
+    before_least, after_least = (search_runs(runs, sizes, bounds.least, side) for side in ("left", "right"))
+    before_most, after_most = (search_runs(runs, sizes, bounds.most, side) for side in ("left", "right"))
+
+    inside = np.maximum(before_most - after_least, 0)  # the bounds may be equal
+    between_bounds = runs.take(joined_ranges(after_least.ravel(), inside.ravel()))
+    elements = np.split(between_bounds, np.cumsum(inside.sum(axis=1))[:-1])
+
+    # The signs of zeros go by their positions before the sort. All quantiles that need them share one record.
+    encloses_zero, signs = _encloses_zero(bounds.least, bounds.most), None
+    if encloses_zero.any():
+        row, column = np.divmod(np.flatnonzero((rows == 0) & encloses_zero.any(axis=0)[:, None]), max(rows.shape[1], 1))
+        signs = zeros_of(row, column, rows[row, column], len(rows), region)
+    zeros = [signs if is_needed else None for is_needed in encloses_zero.any(axis=1)]
+
+    starts = np.cumsum(sizes) - sizes
+    return Counts(region, before_least - starts, after_least - before_least, after_most - starts, inside, elements, zeros)
+
+
+def counts_of_chunk(x: Any, cells: Any, axes: tuple[int, ...]) -> Any:
+    bounds = cells.item()
+    rows = in_rows(x, axes)
+    if rows.shape[:-1] != bounds.batch:
+        raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
+
+    uncast = rows.reshape(bounds.numbers.size, rows.shape[-1])
+    region = tuple(x.shape[axis] for axis in axes) or (1,)
+    count = _count_by_sorting if len(bounds.least) >= MANY_QUANTILES else _count_by_scans
+    counts = count(like_bounds(uncast, bounds.least), bounds, region)
+    counts.checksums = row_checksums(uncast)
+    return cell(counts, x.ndim)
 
 
 def gathered(lengths: Any, elements: list[Any]) -> Any:
@@ -261,14 +290,12 @@ def gathered(lengths: Any, elements: list[Any]) -> Any:
     room = np.zeros((len(totals), int(totals.max(initial=0))), elements[0].dtype)
     starts = np.cumsum(lengths, axis=0) - lengths
     for start, length, some in zip(starts, lengths, elements, strict=True):
-        # For each row: where this chunk's elements go in the flattened `room`, minus where they start in `some`.
-        ahead = np.arange(len(length)) * room.shape[1] + start - (np.cumsum(length) - length)
-        room.reshape(-1)[np.arange(len(some)) + np.repeat(ahead, length)] = some
+        room.reshape(-1)[joined_ranges(np.arange(len(length)) * room.shape[1] + start, length)] = some
     return topk(room, room.shape[1], largest=False, lengths=totals).values if room.size > 0 else room
 
 
-def is_negative_zero(grid: Any, i: int, row: int, number: int) -> bool:
-    """Return whether the zero with this 0-based number in a row is -0.0. i is the index of the quantile."""
+def are_negative_zeros(grid: Any, i: int, row: int, numbers: list[int]) -> list[bool]:
+    """Return whether the zeros with these 0-based numbers in a row are -0.0. i is a quantile whose bounds enclose 0 in that row."""
     starts, whole = starts_of(grid)
 
     # Chunks split each line (a slice along the region's last axis) into pieces. Count the zeros in every piece, with the chunk's index as
@@ -278,51 +305,55 @@ def is_negative_zero(grid: Any, i: int, row: int, number: int) -> bool:
         here = tuple(slice(starts[axis][step], starts[axis][step] + counts.region[axis]) for axis, step in enumerate(at[:-1]))
         lines[(*here, at[-1])] = counts.zeros[i].lines[row]
 
-    # Find the piece that has the wanted zero, and then its chunk.
     ends = np.cumsum(lines)
-    line = int(np.searchsorted(ends, number, "right"))
-    *place, last = (int(one) for one in np.unravel_index(line, lines.shape))
-    # An empty chunk has the same start as the next chunk. Searching with "right" picks the last of such chunks, which is the nonempty one.
-    steps = [int(np.searchsorted(starts[axis], one, "right")) - 1 for axis, one in enumerate(place)]
-    zeros = grid[(*steps, last)].zeros[i]
-    if isinstance(zeros.signs, bool):
-        return zeros.signs
 
-    # The chunk has zeros of both signs, so look up this one's bit.
-    inner: tuple[int, ...] = (row, *(one - starts[axis][step] for axis, (one, step) in enumerate(zip(place, steps, strict=True))))
-    before = zeros.lines.reshape(-1)[: np.ravel_multi_index(inner, zeros.lines.shape)].sum()
-    bit = int(before + number - (ends[line] - lines.reshape(-1)[line]))
-    return bool(zeros.signs[bit // 8] >> (7 - bit % 8) & 1)
+    def is_negative(number: int) -> bool:
+        # Find the piece that has the wanted zero, and then its chunk.
+        line = int(np.searchsorted(ends, number, "right"))
+        *place, last = (int(one) for one in np.unravel_index(line, lines.shape))
+        # An empty chunk has the same start as the next one. Searching with "right" picks the last of such chunks, which is not empty.
+        steps = [int(np.searchsorted(starts[axis], one, "right")) - 1 for axis, one in enumerate(place)]
+        zeros = grid[(*steps, last)].zeros[i]
+        if isinstance(zeros.signs, bool):
+            return zeros.signs
+
+        # The chunk has zeros of both signs, so look up this one's bit.
+        inner: tuple[int, ...] = (row, *(one - starts[axis][step] for axis, (one, step) in enumerate(zip(place, steps, strict=True))))
+        before = zeros.lines.reshape(-1)[: np.ravel_multi_index(inner, zeros.lines.shape)].sum()
+        bit = int(before + number - (ends[line] - lines.reshape(-1)[line]))
+        return bool(zeros.signs[bit // 8] >> (7 - bit % 8) & 1)
+
+    return list(map(is_negative, numbers))
 
 
-def at_ranks(ranks: Any, bounds: Bounds, i: int, counts: list[Counts], ordered: Any, grid: Any) -> Any:
-    """Return the element at the given rank in each row, for quantile i. ordered has the sorted elements between the bounds."""
-    below, equal, upto, inside = (sum(getattr(one, name)[i] for one in counts) for name in ("below", "equal", "upto", "inside"))
+def _neighbors(bounds: Bounds, some: slice, grid: Any) -> Any:
+    """Return the elements below and above some of the quantiles, with shape (2, quantiles, rows)."""
+    counts = list(grid.flat)
+    least, most, ranks = bounds.least[some], bounds.most[some], np.stack([bounds.below[some], bounds.above[some]])
+    below, equal, upto, inside = (sum(getattr(one, name)[some] for one in counts) for name in ("below", "equal", "upto", "inside"))
     if (((ranks < below) | (ranks >= upto)) & (bounds.numbers > 0)).any():
         raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
 
-    # The rank falls on the lower bound, between the bounds, or on the upper bound.
-    least, most = bounds.least[i], bounds.most[i]
+    # Each pair of a quantile and a row has its own sorted elements.
+    ordered = gathered(np.stack([one.inside[some].ravel() for one in counts]), [np.concatenate(one.elements[some]) for one in counts])
+    ordered = ordered.reshape(*least.shape, ordered.shape[1])
+
+    # A rank falls on the lower bound, between the bounds, or on the upper bound.
     at = ranks - below - equal
     found = np.where(at < 0, least, most)
     is_inside = (at >= 0) & (at < inside)
-    rows = np.flatnonzero(is_inside)
-    found[rows] = ordered[rows, at[rows]]
-    if counts[0].zeros[i] is None:
+    found[is_inside] = ordered[(*np.nonzero(is_inside)[1:], at[is_inside])]
+    if not _encloses_zero(least, most).any():
         return found
 
     # A result of zero needs its sign. The zeros rank after all negative elements, in the order of their positions.
-    negative = np.where(least < 0, below + equal + np.count_nonzero(ordered < 0, axis=-1), below)
-    for row in np.flatnonzero((found == 0) & (bounds.numbers > 0)):
-        found[row] = -0.0 if is_negative_zero(grid, i, int(row), int(ranks[row] - negative[row])) else 0.0
+    numbers = ranks - np.where(least < 0, below + equal + np.count_nonzero(ordered < 0, axis=-1), below)
+    is_zero = (found == 0) & (bounds.numbers > 0)
+    for row in np.flatnonzero(is_zero.any(axis=(0, 1))):
+        sides, points = np.nonzero(is_zero[:, :, row])
+        are_negative = are_negative_zeros(grid, some.start + int(points[0]), int(row), numbers[sides, points, row].tolist())
+        found[sides, points, row] = np.where(are_negative, -0.0, 0.0)
     return found
-
-
-def _neighbors(bounds: Bounds, i: int, grid: Any) -> list[Any]:
-    """Return the elements below and above quantile i in each row."""
-    counts = list(grid.flat)
-    ordered = gathered(np.stack([one.inside[i] for one in counts]), [one.elements[i] for one in counts])
-    return [at_ranks(ranks[i], bounds, i, counts, ordered, grid) for ranks in (bounds.below, bounds.above)]
 
 
 def result_dtype(dtype: Any, method: Any) -> Any:
@@ -351,9 +382,12 @@ def quantiles_of_cells(cells: Any, bound: Any, holes: Any, probe: Any, axes: tup
         check_empty(result, method, nan)
 
     found = np.empty(bounds.below.shape, result)
-    for i in range(len(found)):
-        below, above = (bounds.least[i], bounds.most[i]) if grid is None else _neighbors(bounds, i, grid)
-        found[i] = between(widened(below, probe), widened(above, probe), bounds.way[i], result)
+    longest = 0 if grid is None else int(np.max(sum(one.inside for one in grid.flat), initial=0))
+    step = max(_BATCH_ELEMENTS // max(bounds.numbers.size * (longest + 1), 1), 1)
+    for start in range(0, len(found), step):
+        some = slice(start, start + step)
+        below, above = (bounds.least[some], bounds.most[some]) if grid is None else _neighbors(bounds, some, grid)
+        found[some] = between(widened(below, probe), widened(above, probe), bounds.way[some], result)
 
     # With nan="omit", a row gives NaN only if it has no numbers. Otherwise a single NaN is enough.
     if found.dtype.kind not in "iu":
