@@ -190,7 +190,8 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
     Dask's temporary-directory, except on a cluster, whose workers spill by themselves. Call persist() on an input that must be read only
     once. Chunks that are short along dim are joined, and read once.
 
-    Returns a Dask array, with a leading axis for q if q is a sequence. With by, returns a Dask Series or DataFrame.
+    Returns a Dask array, with a leading axis for q if q is a sequence. Compute it before you filter or clip a table with it. With by,
+    returns a Dask Series or DataFrame.
 
     Raises the same errors as topk, KeyError for an unknown column, and Error if the second pass reads different data than the first.
 

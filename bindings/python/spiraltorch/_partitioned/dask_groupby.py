@@ -310,8 +310,16 @@ def _result_dtypes(meta: Any, q: Any, method: Any, nan: Any) -> list[Any]:
     return dtypes
 
 
+def _collection(graph: Any, name: str, like: Any) -> Any:
+    """Return a Series or DataFrame whose only partition is the task (name, 0). Dask could not join or convert one of from_delayed."""
+    frames = importlib.import_module("dask.dataframe")
+    if hasattr(frames, "from_graph"):
+        return frames.from_graph(graph, like, (None, None), [(name, 0)], "quantile")
+    return frames.core.new_dd_object(graph, name, like, (None, None))  # before Dask had expressions
+
+
 def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
-    frames, pandas, delayed = (importlib.import_module(name) for name in ("dask.dataframe", "pandas", "dask.delayed"))
+    frames, pandas = (importlib.import_module(name) for name in ("dask.dataframe", "pandas"))
     x, keys = _values_and_keys(x, by)
     x, *keys = (each.to_series() if isinstance(each, frames.Index) else each for each in (x, *keys))
     dtypes = _result_dtypes(x._meta, q, method, nan)
@@ -330,9 +338,8 @@ def quantile(x: Any, q: Any, by: Any, method: Any, nan: Any) -> Any:
     index = pandas.MultiIndex.from_arrays(levels) if len(levels) > 1 else pandas.Index(levels[0])
     like = _labeled([np.empty(0, dtype) for dtype in dtypes], index, x._meta)
     name = new_name("assemble")
-    tasks[name] = (task(_assemble, q=points.tolist(), like=like, holder=_Holder(table)), results)
-    found = delayed.Delayed(name, with_layer(graph, name, tasks, graph.layers, passes.annotations))
-    return frames.from_delayed([found], meta=like, verify_meta=False)
+    tasks[name, 0] = (task(_assemble, q=points.tolist(), like=like, holder=_Holder(table)), results)
+    return _collection(with_layer(graph, name, tasks, graph.layers, passes.annotations), name, like)
 
 
 # ---- Top rows ----
