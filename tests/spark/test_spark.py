@@ -179,6 +179,21 @@ def test_top_rows_carry_any_column(classic, other):
     assert sorted(ours.selectExpr("id", "string(other)").collect()) == expected.selectExpr("id", "string(other)").collect()
 
 
+@pytest.mark.skipif(not hasattr(F, "st_geomfromwkb"), reason="Spark has spatial types from version 4.1 on")
+@pytest.mark.parametrize("shape", ["st_geomfromwkb(point)", "st_geogfromwkb(point)", "array(named_struct('a', st_geomfromwkb(point)))"])
+def test_shapes_take_no_part_in_ties(classic, shape):
+    points = classic.range(0, 40, 1, 2).selectExpr("id", "unhex(format_string('0101000000%016X%016X', 0, hash(id) & 63)) as point")
+    frame = points.selectExpr(f"{shape} as shape", "id % 2 as k", "1 as v", "id")
+    for function in (st.spark.nlargest, st.spark.nsmallest):
+        found = function(frame, 2, "v", "k")
+        assert found.schema == frame.schema and sorted(row.id for row in found.collect()) == [0, 1, 2, 3]
+
+
+def test_a_table_of_percentiles(classic):
+    frame = classic.range(0, 30_000, 1, 2).selectExpr("if(id % 10 = 0, id % 3, 3) as k", "sin(id) as a", "if(id % 7 = 0, null, id) as b")
+    check_percentiles(frame, ["a", "b"], np.linspace(0, 1, 21).tolist(), ["k"])
+
+
 def test_batches_of_many_intervals(classic):
     frame = classic.range(-2500, 2501, 1, 1).selectExpr("id", "0 as k", "interval 1 day * id + interval 0.000001 second as wait")
     assert st.spark.quantile(frame, "wait", [0, 0.5]) == [datetime.timedelta(days, microseconds=1) for days in (-2500, 0)]

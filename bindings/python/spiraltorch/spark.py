@@ -108,6 +108,11 @@ def _is_orderable(kind: Any) -> bool:
     return all(_is_plain_key(each) or isinstance(each, (T.StructType, T.YearMonthIntervalType)) for each in _types_within(kind))
 
 
+def _has_text(kind: Any) -> bool:
+    """Return whether a cast to string shows a type's values. Spark refuses it for a shape, and gives a nested shape's memory address."""
+    return not any(each.typeName() in ("geometry", "geography") for each in _types_within(kind))
+
+
 def _fits_arrow(kind: Any) -> bool:
     """Return whether a type is known to return from Python unchanged."""
     for each in _types_within(kind):
@@ -330,10 +335,11 @@ def _top_rows(frame: Any, n: Any, column: _Names, by: _Names, largest: bool) -> 
         rows = rows.mapInArrow(tasks.as_task(step), rows.schema)
     order = [(F.desc_nulls_last if largest else F.asc_nulls_last)(names[each]) for each in ranked]
     for position, (name, kind) in enumerate(zip(names, types, strict=True)):
-        if not _is_orderable(kind):
+        if _is_orderable(kind):
+            if position not in ranked + keys:
+                order.append(F.col(name))
+        elif _has_text(kind):
             order.append(F.col(name).cast("string"))
-        elif position not in ranked + keys:
-            order.append(F.col(name))
     window = importlib.import_module("pyspark.sql").Window.partitionBy(*(names[each] for each in keys)).orderBy(*order)
     return rows.withColumn("rank", F.row_number().over(window)).where(F.col("rank") <= n).drop("rank").toDF(*frame.columns)
 
@@ -346,7 +352,8 @@ def nlargest(frame: Any, n: int, column: _Names, by: _Names) -> Any:
     by: the name of the group column, or a list of names. Null and NaN are keys like any other.
 
     Ties are broken by the other columns from left to right, ascending with nulls first. Maps and other types without an order are compared
-    as strings. Each partition sends only the n best rows of each group, and those that tie with them.
+    as strings. Columns that contain a GEOMETRY or GEOGRAPHY take no part, so any of the rows that differ only in them may be chosen. Each
+    partition sends only the n best rows of each group, and those that tie with them.
 
     Returns a lazy DataFrame of whole rows, in no particular order. Raises KeyError for an unknown column.
     """
