@@ -10,6 +10,17 @@
 
 #include <spiraltorch_mpi.h>
 
+/*
+ * The counting passes stop once at most this many candidates remain in addition to the window's own elements. The candidates are then
+ * gathered. Tests override the value.
+ */
+#ifndef ST_MPI_CANDIDATES
+#define ST_MPI_CANDIDATES (1 << 14)
+#endif
+
+/* The merge takes as many rows at a time as have this many entries together, and at least one. So both algorithms need similar memory. */
+#define ST_MPI_BATCH ((int64_t)4 * ST_MPI_CANDIDATES)
+
 /* The range of columns on one process. */
 typedef struct st_mpi_columns {
     int64_t first, count, process;
@@ -50,6 +61,9 @@ st_status st_mpi_agree(st_mpi_call *call, st_status status);
 /* The initial agreement. It also compares the request fields, and tells every process the column ranges of the others. */
 st_status st_mpi_agree_on_request(st_mpi_call *call, st_status status);
 
+/* Validates the input pointer, the row list, and the lengths of the requested rows. */
+st_status st_mpi_check_rows(const st_mpi_call *call);
+
 /* Returns ST_E_NAN if a requested row has a local NaN, and stores the position of the first in *call. */
 st_status st_mpi_find_nan(st_mpi_call *call);
 
@@ -62,8 +76,8 @@ void st_mpi_window(const st_mpi_call *call, int64_t length, int64_t *lo, int64_t
 /* Returns whether ranks count from the largest element. This is the same for all rows. */
 int32_t st_mpi_descends(const st_mpi_call *call);
 
-/* Replaces the local length of each output row with its total over all processes. */
-st_status st_mpi_sum_lengths(const st_mpi_call *call, int64_t *lengths);
+/* Replaces the local lengths of `count` rows with their totals over all processes. */
+st_status st_mpi_sum_lengths(const st_mpi_call *call, int64_t *lengths, int64_t count);
 
 /*
  * Writes one output row from `count` values and their indices, which are sorted by rank. If the request is ST_UNSORTED, both arrays are

@@ -10,14 +10,6 @@
 #include "spiraltorch/passes.h"
 #include "spiraltorch/stream.h"
 
-/*
- * The counting passes stop once at most this many candidates remain in addition to the window's own elements. The candidates are then
- * gathered. Tests override the value.
- */
-#ifndef ST_MPI_CANDIDATES
-#define ST_MPI_CANDIDATES (1 << 14)
-#endif
-
 enum {
     COUNTS = 4352, /* the most counts that a pass sums, unless twice the number of processes is larger */
     BLOCK = 4096   /* elements per copy from a strided row */
@@ -187,7 +179,7 @@ static st_status search_row(const st_mpi_call *call, struct search *search, int6
                                  .descending = st_mpi_descends(call),
                                  .nan_rule = call->request.nan_rule,
                                  .length = search->lengths[output_row]};
-    if (options.nan_rule == ST_NAN_ERROR) options.nan_rule = ST_NAN_GREATEST; /* check_rows has already verified that there is no NaN. */
+    if (options.nan_rule == ST_NAN_ERROR) options.nan_rule = ST_NAN_GREATEST; /* The input is already known to have no NaN. */
     st_mpi_window(call, options.length, &options.lo, &options.hi);
     if (options.hi == options.lo) {
         if (status != ST_OK || !call->answers) return status;
@@ -203,37 +195,18 @@ static st_status search_row(const st_mpi_call *call, struct search *search, int6
     return status;
 }
 
-/*
- * Validates the row list, the lengths and the input, and looks for NaN if that is an error. The merge algorithm leaves these checks to
- * st_rank, but the counting passes do not call it.
- */
-static st_status check_rows(st_mpi_call *call) {
-    st_rank_request request = call->request;
-    for (int64_t i = 0; i < call->output_rows; i++) {
-        const int64_t row = st_mpi_row(call, i);
-        if (row < 0 || row >= request.rows)
-            return st_mpi_fail(ST_E_ARGUMENT, "row_list[%lld] is %lld but rows is %lld; each entry must be in [0, rows)", (long long)i,
-                               (long long)row, (long long)request.rows);
-        const int64_t length = st_mpi_row_count(call, i);
-        if (length < 0 || length > request.cols)
-            return st_mpi_fail(ST_E_ARGUMENT, "lengths[%lld] is %lld but cols is %lld; each length must be in [0, cols]", (long long)row,
-                               (long long)length, (long long)request.cols);
-    }
-    if (request.cols > 0 && call->buffers.input == NULL) return st_mpi_fail(ST_E_ARGUMENT, "input is NULL");
-    return request.nan_rule == ST_NAN_ERROR ? st_mpi_find_nan(call) : ST_OK;
-}
-
 st_status st_mpi_search_windows(st_mpi_call *call) {
     struct search *search = open_search(call);
     st_status status = st_mpi_check_outputs(call);
     if (status == ST_OK && search == NULL)
         status = st_mpi_fail(ST_E_MEMORY, "no memory for a window of %lld elements", (long long)call->width);
-    if (status == ST_OK) status = check_rows(call);
+    if (status == ST_OK) status = st_mpi_check_rows(call);
+    if (status == ST_OK && call->request.nan_rule == ST_NAN_ERROR) status = st_mpi_find_nan(call);
     status = st_mpi_agree(call, status);
     if (status == ST_OK) {
         int all_well = 1;
         for (int64_t row = 0; row < call->output_rows; row++) search->lengths[row] = st_mpi_row_count(call, row);
-        status = st_mpi_sum_lengths(call, search->lengths);
+        status = st_mpi_sum_lengths(call, search->lengths, call->output_rows);
         for (int64_t row = 0; row < call->output_rows && all_well; row++) status = search_row(call, search, row, status, &all_well);
         status = st_mpi_agree(call, status);
     }

@@ -13,6 +13,21 @@ int64_t st_mpi_row_count(const st_mpi_call *call, int64_t output_row) {
     return call->buffers.lengths != NULL ? call->buffers.lengths[st_mpi_row(call, output_row)] : call->request.cols;
 }
 
+st_status st_mpi_check_rows(const st_mpi_call *call) {
+    const st_rank_request *request = &call->request;
+    for (int64_t i = 0; i < call->output_rows; i++) {
+        const int64_t row = st_mpi_row(call, i);
+        if (row < 0 || row >= request->rows)
+            return st_mpi_fail(ST_E_ARGUMENT, "row_list[%lld] is %lld but rows is %lld; each entry must be in [0, rows)", (long long)i,
+                               (long long)row, (long long)request->rows);
+        const int64_t length = st_mpi_row_count(call, i);
+        if (length < 0 || length > request->cols)
+            return st_mpi_fail(ST_E_ARGUMENT, "lengths[%lld] is %lld but cols is %lld; each length must be in [0, cols]", (long long)row,
+                               (long long)length, (long long)request->cols);
+    }
+    return request->cols > 0 && call->buffers.input == NULL ? st_mpi_fail(ST_E_ARGUMENT, "input is NULL") : ST_OK;
+}
+
 void st_mpi_window(const st_mpi_call *call, int64_t length, int64_t *lo, int64_t *hi) {
     const st_rank_request *request = &call->request;
     const int64_t k = request->k < length ? request->k : length;
@@ -28,11 +43,11 @@ int32_t st_mpi_descends(const st_mpi_call *call) {
 }
 
 /* Reduces at most 2^30 lengths per call, because MPI's element counts have type int. */
-st_status st_mpi_sum_lengths(const st_mpi_call *call, int64_t *lengths) {
+st_status st_mpi_sum_lengths(const st_mpi_call *call, int64_t *lengths, int64_t count) {
     const int64_t most = 1 << 30;
     st_status status = ST_OK;
-    for (int64_t at = 0; at < call->output_rows && status == ST_OK; at += most) {
-        const int64_t left = call->output_rows - at;
+    for (int64_t at = 0; at < count && status == ST_OK; at += most) {
+        const int64_t left = count - at;
         status =
             st_mpi_status(MPI_Allreduce(MPI_IN_PLACE, lengths + at, (int)(left < most ? left : most), MPI_INT64_T, MPI_SUM, call->comm));
     }

@@ -31,9 +31,12 @@ extern "C" {
  * - ST_E_IO: an MPI call failed and returned instead of aborting.
  * - ST_E_MEMORY, ST_E_DEVICE.
  *
- * TopK and BottomK use a tree reduction of k elements per row, and need rows * k * 32 bytes on every process. Other windows send a few
- * hundred KiB of counts per row, plus the elements near the window. They need (k + 2^14) * 32 bytes on a receiving process. Make only one
- * call at a time on a communicator. MPI_THREAD_FUNNELED is sufficient.
+ * A window [lo, hi) with lo = 0 or hi <= 2048 uses a tree reduction of hi elements per row. That includes TopK, BottomK, and the medians of
+ * rows of up to 4,096 columns. It needs max(hi, 2^16) * 56 bytes on every process, for any number of rows. Other windows send a few hundred
+ * KiB of counts per row, plus the elements near the window. They need (hi - lo + 2^14) * 48 + rows * 8 bytes. MPI's own buffers and the
+ * workspace of the local selection come on top of that.
+ *
+ * Make only one call at a time on a communicator. MPI_THREAD_FUNNELED is sufficient.
  */
 ST_API st_status st_mpi_rank(st_context *context, MPI_Comm comm, int32_t root, const st_rank_request *request, int64_t first,
                              const st_rank_buffers *buffers);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "call.h"
 #include "failing_host.h"
 #include "patient_mpi.h"
 #include "spiraltorch_mpi.h"
@@ -25,8 +26,17 @@ void *__real_calloc(size_t count, size_t size);
 void *__wrap_malloc(size_t size);
 void *__wrap_calloc(size_t count, size_t size);
 static int fails(void) { return fail_at > 0 && --fail_at == 0; }
-void *__wrap_malloc(size_t size) { return fails() ? NULL : __real_malloc(size); }
-void *__wrap_calloc(size_t count, size_t size) { return fails() ? NULL : __real_calloc(count, size); }
+static size_t allocated; /* the bytes that the library has asked for */
+
+void *__wrap_malloc(size_t size) {
+    allocated += size;
+    return fails() ? NULL : __real_malloc(size);
+}
+
+void *__wrap_calloc(size_t count, size_t size) {
+    allocated += count * size;
+    return fails() ? NULL : __real_calloc(count, size);
+}
 
 /* One call's arguments: good ones, for a test to spoil. */
 struct arguments {
@@ -157,6 +167,22 @@ static void check_nan(void) {
     }
 }
 
+/* With this k, each row is a batch of its own. A fault in a later one is reported as if all rows were merged at once. */
+static void check_later_batches(void) {
+    struct arguments *given = good_arguments(ST_TOPK);
+    given->request.k = 3 * COLS;
+    given->request.nan_rule = ST_NAN_ERROR;
+    given->buffers.row_list = given->row_list;
+    given->buffers.row_list_count = 2;
+    given->row_list[0] = 3;
+    if (rank == 0) given->input[3][0] = NAN;
+    if (rank == 2) given->input[1][5] = NAN;
+    expect("a lower row that is listed later", call(given), ST_E_NAN, "row 1, column 205 is NaN");
+
+    given->row_list[1] = ROWS;
+    expect("a wrong row after a NaN", call(given), ST_E_ARGUMENT, "row_list[1] is 4");
+}
+
 /* Each allocation on one process fails once: the library's own, then the engine's. */
 static void check_memory(int of_engine) {
     for (int32_t kind = ST_TOPK; kind <= ST_MIDK; kind++) {
@@ -187,6 +213,30 @@ static void check_memory(int of_engine) {
     }
 }
 
+/* Medians of short rows are merged, and twice the rows take no more memory. */
+static void check_growth(void) {
+    enum { MANY = 2 * (ST_MPI_BATCH / 8 + 1), SHORT = 5 }; /* the median of 15 columns takes 8 entries */
+    static float input[MANY][SHORT], medians[MANY];
+    for (int row = 0; row < MANY; row++)
+        for (int column = 0; column < SHORT; column++) input[row][column] = (float)(row + (rank * SHORT + column) * 4 % (3 * SHORT));
+
+    const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input, .values = medians};
+    size_t bytes[2];
+    for (int half = 0; half < 2; half++) {
+        st_rank_request request;
+        st_rank_request_init(&request, ST_MIDK, MANY >> half, SHORT, 1);
+        request.outputs = ST_OUT_VALUES;
+        allocated = 0;
+        expect("many rows", st_mpi_rank(context, MPI_COMM_WORLD, -1, &request, (int64_t)rank * SHORT, &buffers), ST_OK, "");
+        bytes[half] = allocated;
+    }
+
+    int is_wrong = bytes[0] != bytes[1];
+    for (int row = 0; row < MANY; row++) is_wrong |= medians[row] != (float)(row + 7);
+    if (is_wrong) printf("FAILED: many rows on process %d: wrong medians, or %zu bytes instead of %zu\n", rank, bytes[0], bytes[1]);
+    failures += is_wrong;
+}
+
 int main(int argc, char **argv) {
     const st_context_options options = {.struct_size = sizeof options, .threads = 1};
     int size;
@@ -200,8 +250,10 @@ int main(int argc, char **argv) {
     check_fields();
     check_arguments();
     check_nan();
+    check_later_batches();
     check_memory(0);
     check_memory(1);
+    check_growth();
     MPI_Allreduce(MPI_IN_PLACE, &failures, 1, MPI_INT, MPI_SUM, MPI_COMM_WORLD);
     if (rank == 0) printf("%d failures\n", failures);
     MPI_Finalize();
