@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* test_one_rank.c - the searches for one rank, and the ordered copy of a window, against a plain sort, for every instruction set. */
+/* test_one_rank.c - the searches for one rank, and the windows between two ranks, against a plain sort, for every instruction set. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -139,6 +139,42 @@ static void test_ordered_copy(void **state) {
     }
 }
 
+/* Returns whether the window was collected. The room is the least that a layout has. */
+static int check_collection(const st_cpu_row *row, size_t lo, size_t hi) {
+    const size_t width = hi - lo;
+    const size_t block = (size_t)64 << below(9);
+    st_cpu_selection selection = {.shape = {.block = block}, .lo = lo, .hi = hi, .layout = {.entries = width + block}};
+    selection.layout.bytes = st_max(selection.layout.entries * st_cpu_entry_size(row->wide), row->length + ST_BYTE_PADDING);
+    selection.layout.bytes += -selection.layout.bytes % sizeof(st_wide);
+    void *entries = st_guarded_place(&scratch_pages, selection.layout.bytes, 1);
+    if (!st_collect_window(row, &selection, NULL, entries)) return 0;
+
+    if (row->wide)
+        st_wide_sort(entries, width);
+    else
+        st_narrow_sort(entries, width);
+    for (size_t j = 0; j < width; j++) {
+        const uint64_t index = row->wide ? ((const st_wide *)entries)[j].index : ((const st_narrow *)entries)[j];
+        assert_int_equal((uint32_t)index, (uint32_t)sorted[lo + j].index);
+    }
+    return 1;
+}
+
+static void test_window_between_its_ends(void **state) {
+    (void)state;
+    for (int isa = ST_ISA_SIMD128; isa <= ST_ISA_AVX512; isa++) {
+        int missed = 0; /* of normal rows */
+        for (int round = 0; choose_isa(isa) && round < ROUNDS / 2; round++) {
+            const int is_common = round % 3 == 0;
+            const st_cpu_row row = draw_row((st_dtype)(ST_F32 + below(ST_SAVES_CODE ? 2 : 12)), is_common);
+            const size_t hi = is_common ? row.length / 2 + below(row.length / 6) + 1 : 1 + any_rank(&row, row.length);
+            const size_t lo = is_common ? row.length / 2 - below(row.length / 6) : st_min(any_rank(&row, hi), hi - 1);
+            missed += !check_collection(&row, lo, hi) && is_common;
+        }
+        assert_in_range(missed, 0, ROUNDS / 6 / 8);
+    }
+}
+
 static int set_up(void **state) {
     (void)state;
     st_random_seed(&rng, 27182818);
@@ -158,6 +194,6 @@ static int tear_down(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_byte_select), cmocka_unit_test(test_outliers_before_nan),
-                                       cmocka_unit_test(test_ordered_copy)};
+                                       cmocka_unit_test(test_ordered_copy), cmocka_unit_test(test_window_between_its_ends)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

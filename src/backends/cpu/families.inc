@@ -361,7 +361,13 @@ static size_t NAME(candidates)(const st_cpu_row *row, const st_cpu_selection *se
                                         watch->budget < SIZE_MAX ? watch : NULL);
         case ST_CPU_LANES: break;
     }
-    if (selection->by_value && selection->picks == 0 && hi - selection->lo > 1) {
+    if (!ST_SAVES_CODE && selection->by_ends) {
+        if (st_collect_window(row, selection, history, entries)) {
+            ST_NOTE_PATH("rank/two_ends");
+            *skipped = selection->lo;
+            return hi - selection->lo;
+        }
+    } else if (selection->by_value && selection->picks == 0 && hi - selection->lo > 1) {
         const size_t last = st_find_rank_by_bytes(row, hi - 1, history, entries, layout->bytes);
         const size_t held = last == SIZE_MAX ? 0 : NAME(filter)(row, hi, 0, st_cpu_key_at(row, last), block, layout->entries - block, entries);
         if (held >= hi) return held;

@@ -479,7 +479,7 @@ static void settle_ways(struct job *job) {
     const st_batching batching = st_cpu_batching(job->request, job->shape.family, job->kernels->batch != NULL ? job->kernels->batch->lanes : 1);
     if (are_alike && job->request->col_stride == 1) job->batching = batching;
     /* For rows that cannot share a register, or are handed back: a network is no way to rank one. */
-    if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) job->shape = st_cpu_one_row(job->room.hi);
+    if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) job->shape = st_cpu_one_row((size_t)job->request->cols, job->room.hi);
 }
 
 /* Batches are whole, unless a worker's share is less. */

@@ -7,6 +7,7 @@
 #include "base/min_max.h"
 #include "cpu/sort/byte_sort.h"
 #include "cpu/topk/key_ranges.h"
+#include "cpu/topk/one_rank.h"
 #include "cpu/topk/row_history.h"
 #include "cpu/run.h"
 #include "rank/element_number.h"
@@ -56,7 +57,9 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
     if (lanes < ST_MIN_LANES || (window.lo > 0 && window.hi > cols - window.lo)) return ST_UNBATCHED; /* lanes rank from the nearer end alone */
     if (family == ST_CPU_BITONIC) {
         /* Most of a longer row is better sorted by itself, which is nearly as fast, and much faster if it is in order or tied. */
-        const size_t longest = window.hi <= ST_MAX_THRESHOLD_RANKS ? ST_SHORT_COLUMNS : ST_SHORT_COLUMNS / 2;
+        const int may_lose_rows = st_dtype_size(request->dtype) == 8 && !st_is_float(request->dtype); /* an outlier makes their words tie */
+        const int is_narrow = !ST_SAVES_CODE && !may_lose_rows && st_is_narrow_middle(cols, window.lo, window.hi);
+        const size_t longest = window.hi <= ST_MAX_THRESHOLD_RANKS || is_narrow ? ST_SHORT_COLUMNS : ST_SHORT_COLUMNS / 2;
         return cols <= longest ? ST_BATCH_SHORT : ST_UNBATCHED;
     }
     if (family != ST_CPU_LANES || request->rows < LEAST_FEW_ROWS) return ST_UNBATCHED;
@@ -78,9 +81,13 @@ int st_cpu_suits_tournament(size_t length, st_window window) {
     return length <= ST_SHORT_COLUMNS && window.hi > 1 && window.hi <= ST_MAX_PLAYED_RANKS && window.hi <= length - window.lo;
 }
 
-/* All of it is sorted, or, where few are wanted, the first part alone gives a bound that hardly any of the others pass. */
-st_cpu_shape st_cpu_one_row(size_t hi) {
+/*
+ * All of it is sorted, or, where few are wanted, the first part alone gives a bound that hardly any of the others pass. For a narrow window
+ * in the middle of a longer row, it pays to search for the ends.
+ */
+st_cpu_shape st_cpu_one_row(size_t cols, size_t hi) {
     enum { FEW = 3, PART = 128 };
+    if (!ST_SAVES_CODE && cols > ST_SHORT_COLUMNS / 2 && hi > ST_MAX_THRESHOLD_RANKS) return st_cpu_successor(cols);
     return (st_cpu_shape){hi <= FEW ? ST_CPU_HEAP : ST_CPU_FILTER, hi <= FEW ? PART : ST_SHORT_COLUMNS, 1};
 }
 
@@ -130,7 +137,7 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
     /* The workspace serves any instruction set. The narrowest vectors batch all rows that the others do, and longer ones. */
     const st_batching batching = st_cpu_batching(request, shape.family, ST_MIN_LANES);
     if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) {
-        const st_cpu_shape one_row = st_cpu_one_row(room.hi);
+        const st_cpu_shape one_row = st_cpu_one_row(cols, room.hi);
         room.scratch_bytes = st_max(room.scratch_bytes, round_up(st_cpu_select_bytes(&one_row, room.wide, cols, room.hi), 64));
     }
     if (batching > ST_BATCH_TINY) room.scratch_bytes = st_max(room.scratch_bytes, st_batch_bytes(batching == ST_BATCH_SHORT, cols, window.hi));

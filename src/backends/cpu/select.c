@@ -23,6 +23,7 @@
 #include <string.h>
 
 #include "base/cancellation.h"
+#include "base/code_size.h"
 #include "base/fast_paths.h"
 #include "base/checked.h"
 #include "cpu/argmax/argmax.h"
@@ -380,6 +381,7 @@ st_cpu_selection st_cpu_prepare(const st_cpu_row *row, const st_cpu_shape *shape
     if (selection.by_argmax) return selection;
     const st_value_search search = st_value_search_of(st_order_dtype(&row->order), row->kernels->rank_by_bytes != NULL && row->stride == 1, row->length);
     selection.by_value = st_suits_value_search(search, row->length, lo, hi);
+    selection.by_ends = !ST_SAVES_CODE && st_suits_two_searches(search, row->length, lo, hi);
     selection.by_copy = row->unsorted && row->stride == 1 && st_suits_copy(search, row->length, lo, hi);
     plan_first_bound(row, &selection);
     selection.picks = st_cpu_picks(row->length, lo, hi);

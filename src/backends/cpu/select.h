@@ -86,6 +86,7 @@ typedef struct st_cpu_selection {
     st_cpu_layout layout;
     int by_argmax;  /* whether argmax.h's kernel finds the one element */
     int by_value;   /* whether one_rank.h finds the one element, or the last one as a bound */
+    int by_ends;    /* whether it finds the first one too */
     int by_copy;    /* whether one_rank.h's st_copy_window suits the window */
     size_t columns; /* of the blocks that give the first bound; 0: the sample gives it */
     st_cpu_sample sample;

@@ -83,6 +83,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "rank/sampled_bound": lambda: st.topk(noise(4, 20_000), 300),
     "rank/guessed_bound": lambda: st.topk(np.arange(50_000, dtype="f4"), 10),
     "rank/two_bounds": lambda: st.midk(noise(4, 20_000), 100),
+    "rank/two_ends": lambda: st.midk(noise(4, 5000), 10),
     "rank/by_value": lambda: st.midk(noise(4, 5000), 1),
     "rank/kept_in_order": lambda: st.topk(noise(4, 20_000), 50, sorted=False),
     "rank/copied_window": lambda: st.topk(noise(4, 5000), 2500, sorted=False),
@@ -204,8 +205,8 @@ CALLS: dict[str, Callable[[], object]] = {
 }
 
 # The portable kernels have no such paths.
-NEED_SIMD = ("rank/tournament", "rank/row_sort", "batch/short_rows", "batch/best_blocks", "batch/threshold", "batch/tied_rows",
-             "rolling/tree", "filter/tree_lines", "filter/pivots")
+NEED_SIMD = ("rank/tournament", "rank/two_ends", "rank/row_sort", "batch/short_rows", "batch/best_blocks", "batch/threshold",
+             "batch/tied_rows", "rolling/tree", "filter/tree_lines", "filter/pivots")
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -11,7 +11,8 @@
  *                ^                        ^                so the rank is the second of these two
  *
  * The few elements that remain are compared with each other. The sample affects only how many they are. If they are many, they are
- * usually equal, and the rank is found by counting the copies of that one value.
+ * usually equal, and the rank is found by counting the copies of that one value. If they are not, the search gives up beyond MAX_LEFT of
+ * them, or beyond the job's limit.
  */
 #ifndef ST_CPU_TOPK_BYTE_SELECT_H
 #define ST_CPU_TOPK_BYTE_SELECT_H
@@ -324,7 +325,8 @@ INLINE size_t rank_by_bytes_of_size(size_t size, const st_collection *job, size_
         const size_t column = (size_t)((const char *)memchr(bytes, first, count) - bytes);
         tied = rank_among_ties(job, st_key_of(job->order, load_lane(size, element_at(size, job->elements, 1, column))), rank);
     }
-    if (tied != SIZE_MAX || up_to - below > MAX_LEFT) return tied;
+    const size_t max_left = ST_SAVES_CODE ? MAX_LEFT : st_min(MAX_LEFT, job->limit);
+    if (tied != SIZE_MAX || up_to - below > max_left) return tied;
 
     /* List the remaining elements, and compare them with each other. */
     uint32_t columns[MAX_LEFT + LIST_SLACK];

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* one_rank.c - the two searches for one rank, and the ordered copy. */
+/* one_rank.c - the two searches for one rank, and the windows between two such ranks. */
 #include "cpu/topk/one_rank.h"
 
 #include "base/cancellation.h"
 #include "base/code_size.h"
+#include "base/invariant.h"
 #include "base/min_max.h"
 #include "cpu/quantiles/sample_select.h"
 #include "cpu/topk/row_history.h"
@@ -20,6 +21,9 @@ enum { COPIED_COLUMNS = 1 << 22 };
 /* The sampler is faster than the bytes on longer rows of 32- and 64-bit integers. */
 enum { MAX_INTEGER_COLUMNS = 8192 };
 
+/* Longer rows leave the first-level cache, and two bounds from a sample are about as fast for them (midk on an AMD EPYC with AVX2). */
+enum { MAX_COLUMNS_FOR_TWO_SEARCHES = 8192 };
+
 st_value_search st_value_search_of(st_dtype dtype, int has_bytes, size_t length) {
     if (ST_SAVES_CODE && dtype != ST_F32 && dtype != ST_F64) has_bytes = 0;
     const int is_wide_integer = st_dtype_size(dtype) >= 4 && dtype != ST_F32 && dtype != ST_F64;
@@ -34,13 +38,21 @@ int st_suits_value_search(st_value_search search, size_t length, size_t lo, size
     return search == ST_SEARCH_BY_BYTES && hi >= st_max(MIN_BOUNDED, length / 12) && hi <= length - length / 4;
 }
 
+int st_is_narrow_middle(size_t length, size_t lo, size_t hi) { return lo > 0 && lo >= length / 8 && hi - lo <= length / 3; }
+
+int st_suits_two_searches(st_value_search search, size_t length, size_t lo, size_t hi) {
+    const int is_in_reach = search == ST_SEARCH_BY_BYTES && length <= MAX_COLUMNS_FOR_TWO_SEARCHES;
+    return is_in_reach && hi - lo > 1 && st_is_narrow_middle(length, lo, hi) && st_suits_value_search(search, length, lo, hi);
+}
+
 int st_suits_copy(st_value_search search, size_t length, size_t lo, size_t hi) {
     enum { MIN_COPIED = 24 };
     const size_t share = search == ST_SEARCH_BY_BYTES ? 24 : 8;
     return length >= ST_MIN_BYTE_COLUMNS && hi - lo >= st_max(MIN_COPIED, length / share) && length <= UINT32_MAX;
 }
 
-size_t st_find_rank_by_bytes(const st_cpu_row *row, size_t rank, st_row_history *history, void *scratch, size_t bytes) {
+/* The search gives up if more than `max_left` unequal elements share the rank's byte. */
+static size_t find_by_bytes(const st_cpu_row *row, size_t rank, size_t max_left, st_row_history *history, void *scratch, size_t bytes) {
     st_row_history none = {0};
     if (history == NULL) history = &none;
     if (bytes < row->length + ST_BYTE_PADDING) return SIZE_MAX;
@@ -48,11 +60,16 @@ size_t st_find_rank_by_bytes(const st_cpu_row *row, size_t rank, st_row_history 
         history->byte_pause--;
         return SIZE_MAX;
     }
-    const st_collection job = st_cpu_collection(row, 0, row->length, 0, 0);
+    st_collection job = st_cpu_collection(row, 0, row->length, 0, 0);
+    job.limit = max_left;
     const size_t column = row->kernels->rank_by_bytes(&job, rank, row->next, scratch);
     if (column == SIZE_MAX && history->has_missed_bytes) history->byte_pause = BYTE_PAUSE;
     history->has_missed_bytes = column == SIZE_MAX;
     return column;
+}
+
+size_t st_find_rank_by_bytes(const st_cpu_row *row, size_t rank, st_row_history *history, void *scratch, size_t bytes) {
+    return find_by_bytes(row, rank, SIZE_MAX, history, scratch, bytes);
 }
 
 /* The column of the element with a key that has `before` such elements before it in rank. */
@@ -105,6 +122,47 @@ static window_end end_at(const st_cpu_row *row, size_t column, int is_last) {
 
 static int has_ties_at(const window_end *end, size_t column) { return (column < end->cut) == end->has_ties_before; }
 
+/* Columns up to before `end`, in which the window has exactly the keys from low to high. */
+typedef struct window_part {
+    size_t end;
+    uint64_t low, high;
+    int is_empty;
+} window_part;
+
+/* The part that starts at the column `from`. It stops at `limit`, or at the next cut. */
+static window_part part_at(const window_end ends[2], size_t from, size_t limit) {
+    size_t end = limit;
+    for (int i = 0; i < 2; i++) end = ends[i].cut > from ? st_min(end, ends[i].cut) : end;
+    const uint64_t above = !has_ties_at(ends, from), below = !has_ties_at(ends + 1, from);
+    const int is_empty = ends[1].key < ends[0].key || ends[1].key - ends[0].key < above + below;
+    return (window_part){.end = end, .low = ends[0].key + above, .high = ends[1].key - below, .is_empty = is_empty};
+}
+
+int st_collect_window(const st_cpu_row *row, const st_cpu_selection *selection, st_row_history *history, void *entries) {
+    enum { MAX_LEFT = 128 }; /* comparing more with each other, twice, takes longer than the other methods */
+    const uint16_t has_missed = history != NULL && history->has_missed_bytes;
+    window_end ends[2];
+    for (int is_last = 0; is_last < 2; is_last++) {
+        const size_t rank = is_last ? selection->hi - 1 : selection->lo;
+        if (history != NULL) history->has_missed_bytes = has_missed; /* a row misses if either end does */
+        const size_t column = find_by_bytes(row, rank, MAX_LEFT, history, entries, selection->layout.bytes);
+        if (column == SIZE_MAX) return 0;
+        ends[is_last] = end_at(row, column, is_last);
+    }
+
+    /* Only a row that another thread changes can give more or fewer than the window, so one block of room beyond it is enough. */
+    const size_t width = selection->hi - selection->lo, block = selection->shape.block;
+    ST_INVARIANT(width + st_min(block, row->length) <= selection->layout.entries);
+    size_t held = 0;
+    for (size_t from = 0; from < row->length && held < width;) {
+        const window_part part = part_at(ends, from, from + st_min(block, row->length - from));
+        void *const rest = (char *)entries + held * st_cpu_entry_size(row->wide);
+        if (!part.is_empty) held += st_cpu_collect(row, from, part.end - from, part.low, part.high, rest);
+        from = part.end;
+    }
+    return held == width;
+}
+
 size_t st_copy_window(const st_cpu_row *row, const st_cpu_selection *selection, st_row_history *history, void *scratch,
                       const st_cpu_outputs *to) {
     window_end ends[2] = {{0, row->length, 1}, {row->order.mask, row->length, 1}};
@@ -118,11 +176,10 @@ size_t st_copy_window(const st_cpu_row *row, const st_cpu_selection *selection, 
     size_t written = 0;
     for (size_t from = 0, end; from < row->length && written < width; from = end) {
         if (from >= COPIED_COLUMNS && st_is_stopped()) break;
-        end = from + st_min(COPIED_COLUMNS, row->length - from);
-        for (int i = 0; i < 2; i++) end = ends[i].cut > from ? st_min(end, ends[i].cut) : end;
-        const uint64_t above = !has_ties_at(ends, from), below = !has_ties_at(ends + 1, from);
-        if (ends[1].key < ends[0].key || ends[1].key - ends[0].key < above + below) continue;
-        st_collection job = st_cpu_collection(row, from, end - from, ends[0].key + above, ends[1].key - below);
+        const window_part part = part_at(ends, from, from + st_min(COPIED_COLUMNS, row->length - from));
+        end = part.end;
+        if (part.is_empty) continue;
+        st_collection job = st_cpu_collection(row, from, end - from, part.low, part.high);
         st_cpu_outputs rest = *to;
         if (to->values != NULL) rest.values = (char *)to->values + written * size;
         if (to->indices != NULL) rest.indices = (char *)to->indices + written * to->index_size;
