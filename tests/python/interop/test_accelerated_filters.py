@@ -47,6 +47,7 @@ PASSED_ON = {
     "NaN border": lambda: ndimage.median_filter(IMAGE, 3, mode="constant", cval=np.nan),
     "cval out of range": lambda: ndimage.median_filter(BYTES, 3, mode="constant", cval=300),
     "long window of a line": lambda: ndimage.median_filter(LINE[:5], 7),
+    "one broadcast element": lambda: ndimage.median_filter(np.broadcast_to(1.5, (40, 50)), 3),
     "four reflections": lambda: ndimage.median_filter(IMAGE[:2], (17, 1)),
     "bool as a string": lambda: ndimage.median_filter(IMAGE > 0, 3, output="bool"),
     "swapped output": lambda: ndimage.median_filter(IMAGE, 3, output=np.dtype(">f8")),

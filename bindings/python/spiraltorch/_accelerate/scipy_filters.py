@@ -43,6 +43,7 @@ def _has_faulty_borders(window: Window, x: NDArray) -> bool:
 def _window(x: NDArray, size: object, footprint: object, mode: object, origin: object, axes: object) -> Window:
     require(isinstance(mode, str), "mode is a sequence")
     require(not (isinstance(axes, (int, np.integer)) and axes < 0), "axes is a negative number")  # SciPy accepts that only in a sequence
+    require(any(x.strides), "the input is one broadcast element")  # SciPy mistakes some of its neighbors for the border
     window = window_of(x.ndim, size, footprint, mode, origin, axes)
     require(_fits(window, x) or not _has_faulty_borders(window, x), "the window is larger than the array")
     return window
