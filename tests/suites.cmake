@@ -293,4 +293,5 @@ set(whole_build PYTHON bare PARALLEL ENV "CMAKE_C_COMPILER_LAUNCHER=${CMAKE_C_CO
 foreach(compiler IN ITEMS gcc-11 gcc clang)
     st_add_pytest(compilers/pip_with_${compiler} ARGS "${other_compilers}::test_pip_install[${compiler}]" ${whole_build})
 endforeach()
-st_add_pytest(compilers/older_gcc ARGS ${other_compilers} -k "not test_pip_install" ${whole_build})
+st_add_pytest(compilers/older_gcc ARGS ${other_compilers} -k "not test_pip_install and not cmocka" ${whole_build})
+st_add_pytest(compilers/cmocka_2 ARGS ${other_compilers} -k cmocka ${whole_build})

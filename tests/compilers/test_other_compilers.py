@@ -27,20 +27,24 @@ FROM_CONDA = {
 PIP_COMMAND = "'pip install .'"
 
 
-def compiler_path(name):
-    """Installs a compiler of conda-forge into the cache directory, and renews it each month."""
-    if name == OLDEST_GCC:
-        return shutil.which(name) or pytest.skip(f"needs {name} (Debian: {name})")
+def install(name, packages):
+    """Installs packages of conda-forge into a folder of the cache directory, and renews them each month."""
     if CONDA is None or platform.machine() != "x86_64":
         pytest.skip("needs micromamba, mamba or conda, on x86-64")
-    program, packages = FROM_CONDA[name]
     folder = CACHE / "compilers" / name
     stamp, wanted = folder / "installed", f"{packages} {datetime.date.today():%Y-%m}"
     if not stamp.is_file() or stamp.read_text(encoding="utf-8") != wanted:
         shutil.rmtree(folder, ignore_errors=True)
         run([CONDA, "create", "-q", "-y", "-p", folder, "--override-channels", "-c", "conda-forge", *packages])
         stamp.write_text(wanted, encoding="utf-8")
-    return folder / "bin" / program
+    return folder
+
+
+def compiler_path(name):
+    if name == OLDEST_GCC:
+        return shutil.which(name) or pytest.skip(f"needs {name} (Debian: {name})")
+    program, packages = FROM_CONDA[name]
+    return install(name, packages) / "bin" / program
 
 
 @pytest.fixture
@@ -97,3 +101,14 @@ def test_every_source_passes_the_front_end_of_gcc_8(tmp_path):
     compiler = HostCompiler(compiler_path("gcc-8"), tmp_path)
     errors = compiler.check(compiler.flags)
     assert not errors, errors
+
+
+def test_the_c_tests_pass_with_cmocka_2(tree):
+    """Debian has version 1, but Homebrew and conda-forge do not."""
+    prefix = install("cmocka", ["cmocka>=2"])
+    build(["cmake", "--preset", "release", "-DST_WARNINGS_AS_ERRORS=ON", f"-DCMOCKA_INCLUDE={prefix}/include",
+           f"-DCMOCKA_LIBRARY={prefix}/lib/libcmocka.so"], tree, "cc")
+    build(["cmake", "--build", "--preset", "release"], tree, "cc")
+    assert str(prefix) in (tree / "build/release/compile_commands.json").read_text(encoding="utf-8")
+    build(["ctest", "--test-dir", "build/release", "-L", "^(unit|kernel)$", "-L", "^cmocka$", f"-j{os.cpu_count()}", "--no-tests=error",
+           "--output-on-failure"], tree, "cc")
