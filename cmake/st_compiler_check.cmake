@@ -4,6 +4,12 @@
 set(compiler "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}")
 string(REPLACE "GNU" "GCC" compiler "${compiler}")
 
+# pip comes here, usually with MSVC, if no wheel suits the interpreter.
+if(WIN32 AND NOT MINGW)
+    message(FATAL_ERROR "${compiler} cannot build SpiralTorch, which needs GNU C and MinGW's C library. Install its wheel, which is for "
+        "CPython 3.11 or later on x86-64 and not for free-threaded Python, or build it under WSL. docs/reference/builds.md says how.")
+endif()
+
 # The list is empty for a compiler that CMake does not know, which may still work.
 if(CMAKE_C_COMPILE_FEATURES AND NOT CMAKE_C_COMPILE_FEATURES MATCHES c_std_17)
     message(FATAL_ERROR "${compiler} lacks C17, which every component needs: set CC to GCC 8, Clang 14 or a later one.")

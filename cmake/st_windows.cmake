@@ -4,9 +4,6 @@ if(NOT WIN32)
     list(FILTER library_sources EXCLUDE REGEX "/src/core/windows/[^/]*$")
     return()
 endif()
-if(NOT MINGW)
-    message(FATAL_ERROR "A build for Windows needs MinGW's C library; docs/reference/builds.md says how zig makes one")
-endif()
 
 list(FILTER library_sources EXCLUDE REGEX "/src/runtime/online/dns_lookup\\.c$")
 set(ST_HIREDIS OFF) # its sockets are POSIX's

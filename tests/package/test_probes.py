@@ -2,6 +2,7 @@
 """The build asks the compiler: it goes on without a library that is installed but unusable, and judges a compiler in one sentence."""
 import os
 import subprocess
+import sys
 
 import pytest
 from building import run
@@ -60,3 +61,16 @@ def test_only_a_compiler_that_cannot_work_is_refused(name, version, standard, ve
                           env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=900, check=False)
     assert (done.returncode != 0) == (standard < 17)
     assert verdict in " ".join(done.stderr.split()) and bool(verdict) == bool(done.stderr)
+
+
+def test_msvc_gets_one_message_before_anything_else_is_probed(tmp_path):
+    """Declares the compiler to CMake instead of running it."""
+    toolchain = {"CMAKE_SYSTEM_NAME": "Windows", "CMAKE_C_COMPILER": sys.executable, "CMAKE_C_COMPILER_ID_RUN": "1",
+                 "CMAKE_C_COMPILER_FORCED": "1", "CMAKE_C_COMPILER_ID": "MSVC", "CMAKE_C_COMPILER_VERSION": "19.44",
+                 "CMAKE_C_STANDARD_COMPUTED_DEFAULT": "90", "CMAKE_C_EXTENSIONS_COMPUTED_DEFAULT": "OFF",
+                 "MSVC_C_ARCHITECTURE_ID": "x64", "CMAKE_SIZEOF_VOID_P": "8", "CMAKE_RC_COMPILER": sys.executable}
+    (tmp_path / "msvc.cmake").write_text("".join(f'set({name} "{value}")\n' for name, value in toolchain.items()), encoding="utf-8")
+    done = subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", tmp_path / "build", "--toolchain", tmp_path / "msvc.cmake"],
+                          env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=900, check=False)
+    said = " ".join(done.stderr.split())
+    assert done.returncode != 0 and said.count("CMake ") == 1 and "MSVC 19.44 cannot build SpiralTorch" in said, said
