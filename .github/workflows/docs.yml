@@ -33,6 +33,7 @@ jobs:
         with: { cache: docs }
       - id: pages
         if: github.ref == format('refs/heads/{0}', github.event.repository.default_branch)
+        continue-on-error: true # it fails until Pages is enabled; the site is then checked, but not published
         uses: actions/configure-pages@v6
       - name: Build the site strictly, and check the reference
         run: sh ./test.sh docs

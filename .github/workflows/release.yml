@@ -98,6 +98,10 @@ jobs:
       - env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
-        run: | # a second run adds the wheels that have passed since
-          gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1 || gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes
-          gh release upload "$GITHUB_REF_NAME" dist/*/* --clobber
+        # An immutable release takes no files once it is published. Given the files, `create` uploads them to a draft first.
+        run: |
+          if gh release view "$GITHUB_REF_NAME" >/dev/null 2>&1; then # a second run adds the wheels that have passed since
+            gh release upload "$GITHUB_REF_NAME" dist/*/* --clobber
+          else
+            gh release create "$GITHUB_REF_NAME" dist/*/* --verify-tag --generate-notes
+          fi

@@ -56,6 +56,15 @@ def test_publishing_needs_the_common_tests_but_no_platform_and_is_skipped_in_a_d
                                              and re.findall(r"needs\.(\w+)\.result == 'success'", condition) == ["tests", "build"])
 
 
+def test_a_new_release_gets_its_files_before_it_is_published():
+    assert re.search(r"gh release create \S+ dist/", jobs_of("release.yml")["github"])
+
+
+def test_the_site_is_built_before_pages_is_enabled():
+    step = re.search(r"- id: pages\n((?: {8}.*\n)+)", jobs_of("docs.yml")["build"])[1]
+    assert "continue-on-error: true" in step
+
+
 def test_a_wheel_is_released_on_its_own_tests():
     (releasing,) = (job for job in jobs_of("wheel.yml").values() if "release-" in job)
     assert "needs: test\n" in releasing and not re.search(r"cancelled|always", releasing)
