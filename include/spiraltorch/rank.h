@@ -161,7 +161,7 @@ ST_API st_status st_rank(st_context *context, const st_rank_request *request, co
 
 /*
  * One call for contiguous rows: the k largest (st_topk), middle (st_midk) or smallest (st_bottomk) of each row, sorted.
- * input: rows x cols of dtype; values: rows x k of dtype, or NULL; indices: rows x k, or NULL; not both.
+ * input: rows x cols of dtype; values: rows x k of dtype; indices: rows x k. k is at most cols. One of values and indices may be NULL.
  */
 ST_API st_status st_topk(st_context *context, st_dtype dtype, const void *input, int64_t rows, int64_t cols, int64_t k,
                          void *values, int64_t *indices);
