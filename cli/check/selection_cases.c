@@ -143,9 +143,9 @@ static void compare_rows(const arrays *a, const st_rank_request *request, st_che
 
 /*
  * What a case is on a GPU, where each dtype compiles its own kernels. DEFAULT: plans pick it without a rule, so --quick runs it.
- * SOFTWARE: only those for software adapters do. BASIC: it runs for every dtype, and not only for f32. LIST_LIMITS: see fill_list_limits.
+ * BASIC: it runs for every dtype, and not only for f32. LIST_LIMITS: see fill_list_limits.
  */
-enum { DEFAULT = 1, SOFTWARE = 2, BASIC = 4, LIST_LIMITS = 8 };
+enum { DEFAULT = 1, BASIC = 2, LIST_LIMITS = 4 };
 
 typedef struct selection {
     const char *name;
@@ -172,8 +172,8 @@ static const selection selections[] = {
     {"topk/kway-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 40, ST_MK_SHARED, ST_MKD_KWAY, 1, 0, 0},
     {"topk/lanes-heap", ST_TOPK, ST_SORTED, 8, 3001, 16, ST_MK_WARP, ST_MKD_WARP_HEAP, 0, DEFAULT | BASIC, 0},
     {"topk/lanes-heap-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 16, ST_MK_WARP, ST_MKD_WARP_HEAP, 1, DEFAULT, 0},
-    {"topk/lanes-bitonic", ST_TOPK, ST_SORTED, 8, 3001, 16, ST_MK_WARP, ST_MKD_WARP_BITONIC, 0, SOFTWARE | BASIC, 0},
-    {"topk/lanes-bitonic-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 16, ST_MK_WARP, ST_MKD_WARP_BITONIC, 1, SOFTWARE, 0},
+    {"topk/lanes-bitonic", ST_TOPK, ST_SORTED, 8, 3001, 16, ST_MK_WARP, ST_MKD_WARP_BITONIC, 0, BASIC, 0},
+    {"topk/lanes-bitonic-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 16, ST_MK_WARP, ST_MKD_WARP_BITONIC, 1, 0, 0},
     {"topk/bitonic", ST_TOPK, ST_SORTED, 8, 3001, 64, ST_MK_BITONIC, ST_MKD_BITONIC, 0, DEFAULT | BASIC, 0},
     {"topk/bitonic-2pass", ST_BOTTOMK, ST_SORTED, 4, 9001, 64, ST_MK_BITONIC, ST_MKD_BITONIC, 1, 0, 0},
     {"topk/radix", ST_TOPK, ST_SORTED, 8, 5003, 300, ST_MK_RADIX, ST_MKD_AUTO, 0, DEFAULT | BASIC, 0},
@@ -333,11 +333,10 @@ void st_check_add_selections(const st_check_target *target, st_check_list *list)
     enum { SELECTIONS = sizeof selections / sizeof selections[0], DTYPES = sizeof dtypes / sizeof dtypes[0] };
     _Static_assert((SELECTIONS + 3) * DTYPES <= ST_CHECK_MAX_CASES / 2, "the list has space for the other cases");
     const int dtype_count = target->is_quick ? 1 : DTYPES;
-    const int by_default = DEFAULT | (target->is_software ? SOFTWARE : 0);
     for (const selection *s = selections; s < selections + SELECTIONS; s++) {
         if (target->is_cpu && (s->mkd == ST_MKD_KWAY || s->mkd == ST_MKD_WARP_BITONIC)) continue; /* only GPUs have them */
         if (target->is_cpu && ((s->flags & LIST_LIMITS) || s->threads > 0)) continue;             /* and these */
-        const int is_wanted = !target->is_quick || target->is_named || (s->flags & by_default);
+        const int is_wanted = !target->is_quick || target->is_named || (s->flags & DEFAULT);
         const int count = target->is_cpu || (is_wanted && (s->flags & BASIC)) ? dtype_count : is_wanted;
         for (int i = 0; i < count; i++) st_check_add(list, s->name, dtypes[i], check_selection, s);
     }

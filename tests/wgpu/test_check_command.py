@@ -20,7 +20,7 @@ pytestmark = needs_mock_drivers
 EMULATOR = BUILD / "tests/simt/libsimt.so"
 PATIENT = ["--timeout", 1500]
 
-KERNELS = """filter held_row bisection queue_heap queue_bitonic bitonic room_bitonic radix room_sort network wide_digits wide_windows
+KERNELS = """filter held_row bisection queue_heap bitonic room_bitonic radix room_sort network wide_digits wide_windows
     wide_narrow wide_count wide_collect sort_count sort_scan sort_scatter band_count band_write band_room band_move band_scan
     map reduce product rows scan scatter transform_factors unfold"""
 
@@ -118,6 +118,8 @@ def test_the_quick_check_runs_every_kernel_family_and_passes(tmp_path) -> None:
 
 def test_a_named_case_runs_with_quick_even_if_no_default_plan_picks_it(tmp_path) -> None:
     assert [case["name"] for case in check("--quick", "--only", "topk/kway", env=faulty(tmp_path), status=0)["cases"]] == ["topk/kway/f32"]
+    check("--quick", "--only", "topk/lanes-bitonic", env=faulty(tmp_path), status=0)
+    assert "queue_bitonic" in take_dispatches(tmp_path)
 
 
 def test_a_compiler_error_names_the_file_and_its_line(tmp_path) -> None:

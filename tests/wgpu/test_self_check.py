@@ -25,6 +25,9 @@ def outcome(call):
 """
 TOPK = "st.topk(x, 5, device='wgpu')"
 
+# The rules that reach a selection kernel, whatever the default plan is.
+RULES = {"queue_": "mk: 2", "wide_collect": "mk: 3; u2: 1", "wide_windows": "mk: 3; u2: 1", "bisection": "mk: 0", "network": "mk: 0"}
+
 
 def python(code: str, variables: dict[str, str]) -> list[str]:
     command = [sys.executable, "-c", PRELUDE + textwrap.dedent(code)]
@@ -40,7 +43,10 @@ def cached(folder: pathlib.Path) -> int:
 def assert_raises(folder: pathlib.Path, kernel: str, call: str, named: str) -> None:
     """If a kernel's dispatches are dropped, the call must raise, and so must a later one that needs other kernels."""
     later = "st.topk(x[:, :9], 9, device='wgpu')" if "t()" in call else "t().abs()"
-    first, second = python(f"print(outcome(lambda: {call})); print(outcome(lambda: {later}))", faulty(folder, fault="drop", kernel=kernel))
+    variables = faulty(folder, fault="drop", kernel=kernel)
+    if kernel in RULES:
+        variables["SPIRAL_HEUR_K"] = RULES[kernel]
+    first, second = python(f"print(outcome(lambda: {call})); print(outcome(lambda: {later}))", variables)
     assert "wgpu:0 failed its self-check" in first and f"the {named}" in first and "spiraltorch check wgpu:0" in first
     assert "failed its self-check" in second
 
@@ -160,7 +166,9 @@ def test_every_tensor_probe_passes_and_is_not_counted(tmp_path) -> None:
         assert with_probes.count(kernel) > without.count(kernel) > 0, kernel
 
 
-def test_a_pass_is_cached_per_driver_version(tmp_path) -> None:
+def test_a_pass_is_cached_per_driver_version(tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("SPIRAL_HEUR_K", RULES["queue_"])
+
     def dispatches(**settings: str) -> int:
         python(f"{TOPK}; {TOPK}", faulty(tmp_path, **settings))
         return len(take_dispatches(tmp_path))

@@ -70,7 +70,7 @@ static int tear_down(void **state) {
     return unsetenv("ST_SELF_REWRITE");
 }
 
-/* A rule selects the plan, which also enters it in the tuner's race. */
+/* A rule selects the plan. That enters it in a race on the caller's data, however slow the cost model predicts it to be. */
 static st_plan plan_of(int selection) {
     const char *rule = selection == 0 ? "mk: 3; u2: 0; wg: 32; tile: 64; ctile: 64" : "mk: 3; u2: 1; wg: 32; tile: 64; ctile: 64";
     st_rank_request request;
@@ -116,6 +116,11 @@ static st_survey_finding measure(st_tuner_options options, st_trial_timer timer,
     complaint[0] = '\0';
     assert_int_equal(st_tuner_create(context, &options, &tuner), ST_OK);
     tuner->timer = timer;
+    if (timer != NULL) {
+        static float data[MAX_ELEMENTS];
+        assert_int_equal(st_unit_normal(cell->dtype, cell->rows, cell->cols, data), ST_OK);
+        assert_int_equal(st_tuner_set_data(tuner, cell->dtype, cell->rows, cell->cols, data), ST_OK);
+    }
     assert_int_equal(st_tuner_enable_matmul(tuner), ST_OK);
     if (st_tuner_measure(tuner, cell, &finding, &stopped) != ST_OK) fail_msg("%s", st_last_message());
     st_tuner_destroy(tuner);

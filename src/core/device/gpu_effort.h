@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* gpu_effort.h - the cost model of selection on a hardware GPU: the instructions, barriers and loads of each dispatch. */
+/* gpu_effort.h - the cost model of selection on a GPU: the instructions, barriers and loads of each dispatch. */
 #ifndef ST_DEVICE_GPU_EFFORT_H
 #define ST_DEVICE_GPU_EFFORT_H
 
@@ -19,6 +19,6 @@ typedef struct st_gpu_effort {
 double st_gpu_effort_ns(const st_device_caps *caps, const st_gpu_effort *effort);
 
 /* The nanoseconds of a selection that is not empty. Any Choice with positive sizes is priced, also one that is not normalized. */
-double st_gpu_hardware_ns(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps);
+double st_gpu_selection_ns(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps);
 
 #endif

@@ -79,7 +79,8 @@ static st_status decide_current(const st_context *context, const struct scene *s
     st_gpu_fit_to_tensors(&info, scene->findings, plan, changes);
     if (strcmp(of_array.kernel, plan->kernel) != 0)
         st_note(decision, "an array would run %s, which tensors avoid because their queue cannot repeat a call", of_array.kernel);
-    if (decision != NULL && decision->slowed > 1)
+    /* A rule that costs an array nothing may still cost a tensor the small workgroup of its default plan. */
+    if (decision != NULL && plan->source == ST_SOURCE_DSL)
         decision->slowed = slowdown_for_tensors(scene, &info, plan, &decision->proposals[0].choice);
     return ST_OK;
 }

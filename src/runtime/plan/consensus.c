@@ -396,7 +396,6 @@ static void weigh_hard_fields(struct scene *scene, const st_choice *choice, st_d
     const double factor = scene->fallback_ns > 0 ? time_of(scene, choice) / scene->fallback_ns : 0;
     double least = scene->base_ns;
     int32_t worst = -1;
-    if (factor <= ST_MUCH_SLOWER || scene->base_ns <= ST_MUCH_SLOWER * scene->fallback_ns) return;
     for (int32_t field = 0; field < ST_FIELDS; field++) {
         if (!(scene->hard_fields >> field & 1)) continue;
         const double ns = time_without(scene, field);
@@ -405,9 +404,10 @@ static void weigh_hard_fields(struct scene *scene, const st_choice *choice, st_d
         least = ns > 0 && ns < least ? ns : least;
     }
     const int32_t text = scene->hard_text[worst];
+    decision->slowed_by = (st_mark){scene->texts[text]->name, scene->prepared[text].hard[worst].line, 0};
+    if (factor <= ST_MUCH_SLOWER || scene->base_ns <= ST_MUCH_SLOWER * scene->fallback_ns) return;
     decision->slowed = factor;
     decision->hard_factor = scene->base_ns / scene->fallback_ns;
-    decision->slowed_by = (st_mark){scene->texts[text]->name, scene->prepared[text].hard[worst].line, 0};
 }
 
 /* Scores F and C by the soft rules, and finds A. Where even that is too much work, no soft rule is heard. */

@@ -59,7 +59,7 @@ typedef struct st_decision {
     int32_t note_count;
     char notes[ST_NOTES][ST_NOTE_BYTES]; /* what was not heard as it stands: rules, the table's entry; and why */
     double slowed; /* the expected time over the fallback's, where hard statements make it ST_MUCH_SLOWER; else 1 */
-    st_mark slowed_by; /* that of them which costs the most */
+    st_mark slowed_by; /* that of them which costs the most, even if not slowed */
     double hard_factor; /* if slowed: the same factor for the fallback under the hard statements, without what other sources add */
     const char *auto_status; /* why auto compared no devices; or NULL */
 } st_decision;
