@@ -11,6 +11,7 @@ from __future__ import annotations
 import argparse
 import re
 import shutil
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -28,6 +29,8 @@ FORBIDDEN = re.compile(r"src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)
 
 AVX2 = "avx2,bmi,bmi2,fma,f16c,lzcnt,popcnt"
 TARGETS = {"simd128": "sse4.2,popcnt", "avx2": AVX2, "avx512": f"{AVX2},avx512f,avx512bw,avx512dq,avx512vl,avx512cd"}
+# The kernel files, as shell patterns of their paths in the bundle. As in CMake, they are optimized in every build.
+KERNEL_PATTERNS = ("*src/cpu/*", "*_kernels_*")
 # Files whose loops need the vectorizer of -O3. Using it everywhere would make the bundle slower to compile.
 VECTORIZED = re.compile(r"/cpu/(sort/entry_sort_\w+|sort/row_sort|output)\.c$")
 
@@ -90,6 +93,8 @@ def standalone(source: Path) -> str:
     text = read(source)
     isa = source.stem.rpartition("_")[2]
     first = ("#define ST_BUNDLE_VECTORIZES\n" if VECTORIZED.search(source.as_posix()) else "") + '#include "bundle.h"\n'
+    if any(fnmatchcase(bundled_path(source), pattern) for pattern in KERNEL_PATTERNS):
+        first = f"#define ST_BUNDLE_KERNEL\n{first}"
     if isa not in TARGETS:
         return first + text
     start = f'{first}#if ST_BUNDLE_HAS_{isa.upper()}\n#define ST_TARGET "{TARGETS[isa]}"\n#define ST_TARGET_{isa.upper()}\n'
@@ -135,7 +140,7 @@ def write_bundle(folder: Path) -> None:
     version = re.findall(r"project\(spiraltorch VERSION (\S+)", read(ROOT / "CMakeLists.txt"))[0]
     for template in TEMPLATES.iterdir():
         name = template.name.removesuffix(".in")
-        text = read(template).replace("@VERSION@", version)
+        text = read(template).replace("@VERSION@", version).replace("@KERNEL_PATTERNS@", " | ".join(KERNEL_PATTERNS))
         text = text.replace("@OBJECTS@", object_list(required)).replace("@OPTIONAL_OBJECTS@", object_list(optional))
         write(folder / TEMPLATE_FOLDERS.get(name, "src") / name, text)
     includes = "".join(f'#include "{name}.h"\n' for name in sorted((*ROOTS, *OPTIONAL_ROOTS, "context", "rank")))

@@ -15,6 +15,7 @@ from project_paths import BUILD, ROOT
 HERE = Path(__file__).parent
 MATRIXSTATS = Path("/usr/share/doc/r-cran-matrixstats/tests")
 CCACHE = shutil.which("ccache") or ""
+LOOSE_ARITHMETIC = "-ffast-math -fno-finite-math-only -funsafe-math-optimizations"
 JOBS = f"-j{os.cpu_count()}"
 
 
@@ -53,7 +54,8 @@ def assert_same_results(bundle, expected, compiler="cc", launcher=(), disabled=(
 @pytest.fixture(scope="module")
 def expected(tmp_path_factory):
     program = tmp_path_factory.mktemp("full") / "check"
-    run("cc", f"-I{ROOT}/include", HERE / "bundle_check.c", f"-L{BUILD}", f"-Wl,-rpath,{BUILD}", "-lspiraltorch", "-o", program)
+    run("cc", f"-I{ROOT}/include", HERE / "bundle_check.c", f"-L{BUILD}", f"-Wl,-rpath,{BUILD}", "-lspiraltorch", "-pthread",
+        "-o", program)
     printed = run(program)
     assert "error" not in printed
     return printed
@@ -106,6 +108,28 @@ def test_the_package_compiles_no_filter_and_no_sampler(installed):
 
 def test_the_bundle_gives_the_results_of_the_library(bundle, expected):
     assert_same_results(bundle, expected, disabled=("", "avx512", "avx512,avx2", "avx512,avx2,sse42,neon"))
+
+
+@pytest.mark.parametrize("compiler", ["gcc", "clang-14"])
+def test_no_flag_changes_the_results_or_overflows_the_stack(tmp_path, expected, compiler):
+    need(compiler)
+    run(sys.executable, ROOT / "tools/make_bundle.py", tmp_path)
+    run("make", f"CC={CCACHE} {compiler}", f"CFLAGS=-O0 {LOOSE_ARITHMETIC}", cwd=tmp_path)
+    assert_same_results(tmp_path, expected, disabled=("", "avx512,avx2", "avx512,avx2,sse42,neon"))
+
+    # Another build system gets only the pragmas. These files have the sums and conversions that reassociation breaks.
+    for source in [*tmp_path.glob("src/robust/robust_kernels_*.c"), *tmp_path.glob("src/cpu/quantiles/quantile_kernels_avx2.c")]:
+        flags = ["-Iinclude", "-Isrc", "-O2", *LOOSE_ARITHMETIC.split(), "-ffp-contract=off"]
+        run(*CCACHE.split(), compiler, *flags, "-c", source.relative_to(tmp_path), "-o", source.with_suffix(".o"), cwd=tmp_path)
+    assert_same_results(tmp_path, expected, disabled=("", "avx512", "avx512,avx2,sse42,neon"))
+
+
+@pytest.mark.parametrize(("flags", "status", "message"), [("-O0", 0, "compile this kernel file with -O2"), ("-Ofast", 1, "-fno-fast-math")])
+def test_other_build_systems_are_told_of_bad_flags(tmp_path, flags, status, message):
+    run(sys.executable, ROOT / "tools/make_bundle.py", tmp_path)
+    command = ["cc", "-Iinclude", "-Isrc", "-Werror", "-fsyntax-only", flags, "src/robust/robust_kernels_portable.c"]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == status and message in done.stderr
 
 
 def test_the_headers_mark_exactly_the_functions_that_the_bundle_lacks(bundle):
