@@ -2,11 +2,14 @@
 """Conversion to a NumPy array for functions that cannot omit masked elements. numpy.asarray would return the data under the mask."""
 from __future__ import annotations
 
+from array import ArrayType
 from collections.abc import Sequence
 from typing import Any
 
 from . import wrappers
 from .untracked import untracked_array
+
+_BUFFERS = (ArrayType, memoryview, bytearray)  # sequences of Python integers that have a dtype of their own
 
 
 def masked_message(name: str, filled: str) -> str:
@@ -15,7 +18,7 @@ def masked_message(name: str, filled: str) -> str:
 
 
 def unmasked_array(data: Any, name: str, error: type[Exception] = TypeError) -> Any:
-    """Returns numpy.asarray(data). Raises `error`, naming the argument `name`, if an element is masked."""
+    """Returns numpy.asarray(data), with Python integers as int64. Raises `error`, naming the argument `name`, if an element is masked."""
     import numpy  # not at the top: importing spiraltorch does not import NumPy
 
     if type(data) is numpy.ndarray:
@@ -24,11 +27,22 @@ def unmasked_array(data: Any, name: str, error: type[Exception] = TypeError) -> 
         array = numpy.asarray(data)
         if filled := _filling_of_parts(data, name):
             raise error(masked_message(name, filled))
-        return array
+        return _with_wide_integers(array, data)
     contents = wrappers.unwrap(data, name)
     if _has_masked(contents):
         raise error(masked_message(name, filling(contents.path)))
-    return contents.values
+    return _with_wide_integers(contents.values, data)
+
+
+def _with_wide_integers(array: Any, data: Any) -> Any:
+    """Return NumPy's array of `data`, but as int64 if Python integers made it int32, as they do in NumPy 1 on Windows."""
+    return array.astype("int64") if array.dtype.char == "l" and array.itemsize == 4 and _has_python_integer(data) else array
+
+
+def _has_python_integer(data: Any) -> bool:
+    if isinstance(data, Sequence) and not isinstance(data, _BUFFERS):
+        return any(map(_has_python_integer, data))
+    return isinstance(data, int) and not isinstance(data, bool)
 
 
 def filling(path: str) -> str:

@@ -25,7 +25,7 @@ e, inf, nan, pi, newaxis = math.e, math.inf, math.nan, math.pi, None  # PyTorch'
 _PLAIN = {int, float, bool}
 _LISTS = (list, tuple, collections.deque)
 _truncated = int  # what arange does to its start and step for an integer dtype
-_PYTHON_NUMBERS = {numpy.dtype(kind): kind(0) for kind in (int, float, complex)}  # by the dtype that NumPy gives them
+_PYTHON_NUMBERS = {numpy.dtype("int64"): 0, numpy.dtype("float64"): 0.0, numpy.dtype("complex128"): 0j}  # by the dtype of their arrays
 
 
 def check_placement(device: DeviceLike, others: typing.Mapping[str, object]) -> str | None:
