@@ -8,6 +8,12 @@
 /* Replaying this many bytes takes about as long as entering one row in a new lookup table. */
 enum { REPLAYED_BYTES_PER_ROW = 128 };
 
+#ifdef _WIN32 /* whose mmap, in windows/posix.h, reads the file */
+enum { MAPS_FILES = 0 };
+#else
+enum { MAPS_FILES = 1 };
+#endif
+
 /* Callers rely on these properties never changing once an index has them. */
 static int continues(const st_row_shape *before, const st_row_shape *after) {
     return before->metric == after->metric &&
@@ -67,12 +73,13 @@ static st_status reload(st_index *index, const char *name, st_catch_up_reason re
     return ST_OK;
 }
 
-/* Loading maps large parts instead of copying them, but a writer must then build its lookup table again. */
+/* Loading maps large parts instead of copying them, but a writer must then build its lookup table again. Windows reads the whole file. */
 static int is_replay_cheaper(const st_index *index, const st_source *source, st_catch_up_reason reason) {
     const st_index_state *state = index->state;
     const int64_t unsaved = state->rows - index->file.known + index->file.dropped_count;
     const int64_t copied = source->size - index->file.end + unsaved * (int64_t)state->shape.row_bytes;
     const int is_writer = reason != ST_FOR_REFRESH || unsaved > 0 || index->writer.id != 0;
+    if (!MAPS_FILES && copied < source->size / 2) return 1; /* a replay reads its bytes, and then copies them */
     return copied < ST_LARGE_PART || (is_writer && state->table != NULL && copied / REPLAYED_BYTES_PER_ROW < state->rows);
 }
 
