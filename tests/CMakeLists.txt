@@ -3,8 +3,8 @@
 # and rank_check, and every tests/fuzz/fuzz_*.c is a libFuzzer target. All see the rooms of src/ and the helpers of tests/support.
 
 file(GLOB support_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/support/*.c")
-if(WIN32) # it has neither fork nor POSIX's sockets
-    list(FILTER support_sources EXCLUDE REGEX "/(guard_pages|redis_server)\\.c$")
+if(WIN32) # it has no fork, no mkstemps and not POSIX's sockets
+    list(FILTER support_sources EXCLUDE REGEX "/(redis_server|wgsl_texts)\\.c$")
 elseif(APPLE) # it has neither prctl nor pipe2
     list(FILTER support_sources EXCLUDE REGEX "/redis_server\\.c$")
 endif()
@@ -15,8 +15,13 @@ if(ST_FETCH_CMOCKA)
     set(CMOCKA_LIBRARY cmocka)
     add_library(cmocka STATIC "${cmocka_source}/src/cmocka.c")
     target_include_directories(cmocka PRIVATE "${CMOCKA_INCLUDE}")
-    target_compile_definitions(cmocka PRIVATE
-        _GNU_SOURCE HAVE_GCC_THREAD_LOCAL_STORAGE HAVE_INTTYPES_H HAVE_SIGLONGJMP HAVE_SIGNAL_H HAVE_STRINGS_H HAVE_STRSIGNAL)
+    target_compile_definitions(cmocka PRIVATE _GNU_SOURCE HAVE_GCC_THREAD_LOCAL_STORAGE HAVE_INTTYPES_H HAVE_SIGNAL_H HAVE_STRINGS_H)
+    if(WIN32)
+        target_compile_definitions(cmocka PRIVATE HAVE_MALLOC_H)
+        target_compile_options(cmocka PRIVATE -w)
+    else()
+        target_compile_definitions(cmocka PRIVATE HAVE_SIGLONGJMP HAVE_STRSIGNAL)
+    endif()
 else()
     find_path(CMOCKA_INCLUDE cmocka.h)
     find_library(CMOCKA_LIBRARY cmocka)

@@ -13,19 +13,32 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 
-# These use Linux's timers, /proc or C library, or fork a process that has threads.
+# Files and tests of tests/python. Those of `search` and `tensor` matter if the caller names these folders too.
 LINUX_ONLY = [
-    "test_interrupts.py",
-    "test_threads_and_memory.py",
-    "test_libraries.py::test_a_taker_may_be_done_after_the_interpreter",
-    "test_sketches.py::test_a_signal_leaves_nothing_half_added",
+    # These use Linux's timers, /proc, signals or C library, or fork a process that has threads.
+    "select/test_interrupts.py",
+    "select/test_threads_and_memory.py",
+    "select/test_libraries.py::test_a_taker_may_be_done_after_the_interpreter",
+    "select/test_sketches.py::test_a_signal_leaves_nothing_half_added",
+    "tensor/test_checkpoints.py::test_loading_takes_the_memory_of_the_file",
+    "tensor/test_freed_memory.py",
+    "tensor/test_loader_workers.py",
+    "tensor/test_tensor_threads.py::test_the_number_of_threads_applies_to_existing_tensors",
+    # These load libspiraltorch.so, which a wheel lacks.
+    "tensor/test_archive_limits.py::test_headers_that_declare_too_much",
+    "tensor/test_archive_limits.py::test_overlapping_members",
+    "tensor/test_archive_limits.py::test_zeros_from_savez_compressed_load",
+    "tensor/test_model_files.py",
+    # On Windows, a replaced file may keep a name while it is open, and a name in an .npz file cannot have a backslash.
+    "search/test_index_store.py::test_merges_bound_the_size_and_the_bytes_written",
+    "tensor/test_save_round_trip.py::test_random_objects",
 ]
 
 
 def exclusions() -> list[str]:
     if sys.platform == "linux":
         return []
-    return [f"{'--deselect' if '::' in name else '--ignore'}=tests/python/select/{name}" for name in LINUX_ONLY]
+    return [f"{'--deselect' if '::' in name else '--ignore'}=tests/python/{name}" for name in LINUX_ONLY]
 
 
 def main() -> None:

@@ -10,6 +10,7 @@ enum { CANARY = 0xa5, MARGIN = 16384 };
 
 /* Each system maps zeroed pages that allow no access, and then changes the access of some. protect returns 0 on success. */
 #if defined(_WIN32)
+#define WIN32_LEAN_AND_MEAN /* its sockets would clash with those of windows/posix.h */
 #include <windows.h>
 
 static size_t page_size(void) { return 4096; }

@@ -1,7 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# run.sh [CONFIGURATIONS] - builds the last commit for Windows, and runs under wine rank_check (100 configurations), the program and
-# the wheel. The program is compared with SPIRALTORCH, by default build/release/spiraltorch. ST_WINDOWS_PYTHON names a python.exe with pip;
+# run.sh [CONFIGURATIONS] - builds the last commit for Windows, and runs under wine rank_check (100 configurations), the kernel tests,
+# the program and the wheel. The program is compared with SPIRALTORCH, by default build/release/spiraltorch. ST_WINDOWS_PYTHON names a python.exe with pip;
 # else micromamba, where there is one, gets conda-forge's. ST_TEST_REPORT names a JUnit file to write.
 set -eu
 cd "$(dirname "$0")/../.."
@@ -30,8 +30,11 @@ trap 'wineserver -k || true' EXIT
 } >"$work/log" 2>&1 </dev/null &
 
 ST_WHEEL_PYTHON=${ST_PYTHON:-python3} CFLAGS=-Werror sh tools/build_wheels.sh windows-x86_64
-cmake "$build" -DST_BUILD_TESTS=ON >/dev/null
-cmake --build "$build" --target rank_check | tail -n 20
+cmake "$build" -DST_BUILD_TESTS=ON -DST_FETCH_CMOCKA=ON >/dev/null
+# test_huge_rows maps 20 GB without using it, which Windows does not allow.
+kernel_tests=$(find tests/kernel -name 'test_*.c' ! -name test_huge_rows.c | sed 's|.*/\(.*\)\.c$|kernel_\1|')
+# shellcheck disable=SC2086 # a list of words
+cmake --build "$build" --target rank_check $kernel_tests | tail -n 20
 wait
 [ -f "$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll" ] ||
     "$(sh tools/get_zig.sh)" cc -target x86_64-windows-gnu -O2 -s -shared -nostdlib -ffreestanding tests/windows/bcryptprimitives.c \

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""rank_check, the import tables, and the wheel in a Python for Windows."""
+"""rank_check, the kernel tests, the import tables, and the wheel in a Python for Windows."""
 import os
+import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -10,7 +12,11 @@ import pytest
 from project_paths import CACHE, ROOT
 
 BUILD, PROGRAM, PYTHON = (Path(os.environ[name]) for name in ("ST_TEST_WINDOWS_BUILD", "ST_TEST_WINDOWS", "ST_WINDOWS_PYTHON"))
-NUMPY = "numpy==1.26.4"  # whose integers have 32 bits; later ones call functions that wine 8 lacks
+OLD_NUMPY = ["numpy==1.26.4"]  # whose integers have 32 bits
+PINNED = (ROOT / "tests/requirements.txt").read_text(encoding="utf-8")
+# pip download takes the markers of this system, and so would miss colorama.
+CURRENT = [*re.findall(r"(?m)^(?:numpy|pytest)==\S+", PINNED), "colorama==0.4.6"]
+KERNEL_TESTS = sorted({path.stem for path in (ROOT / "tests/kernel").glob("test_*.c")} - {"test_huge_rows"})
 
 WITH_NUMPY = """
 import subprocess, sys, numpy as np, spiraltorch as st
@@ -29,6 +35,39 @@ for count in (5000, 3):
 command = [sys.executable, "-m", "spiraltorch", "topk", "-k", "2", "-o", "b"]
 assert subprocess.run(command, input=open("x.npy", "rb").read()).returncode == 0  # through a pipe of Windows' own
 assert subprocess.run(command + ["missing.npy"]).returncode == 1
+"""
+
+DTYPES_OF_INTEGERS = """
+import array, collections, numpy as np, spiraltorch as st
+assert np.dtype(int) == np.int32
+st.use_torch_semantics()
+collate = st.utils.data.default_collate
+seconds = next(iter(st.utils.data.DataLoader([1_700_000_000, 1_700_000_001], batch_size=2)))
+assert (seconds * 1000).tolist() == [1_700_000_000_000, 1_700_000_001_000]
+for make in (st.tensor, st.as_tensor, collate):
+    for data in ([1, 2], (1, 2), [1, np.int16(2)], [True, 2], range(2)):
+        assert make(data).dtype == st.int64, (make, data)
+    for data in ([np.int32(1), np.int32(2)], [np.int_(1)], [np.arange(2)]):
+        assert make(data).dtype == st.int32, (make, data)
+for data in (1, [[1], [2]], collections.deque([1]), [range(2)], [np.arange(2), [1, 2]]):
+    assert st.tensor(data).dtype == st.int64, data
+assert st.tensor(array.array("l", [1])).dtype == st.int32
+"""
+
+# A refresh that read the whole file again would see the first vector change.
+REFRESH = """
+import numpy as np, spiraltorch as st
+vectors = np.random.default_rng(0).random((9000, 256), "f4")
+st.Index(vectors[:7000]).save("a.index")
+writer, reader = st.Index.load("a.index"), st.Index.load("a.index")
+writer.add(vectors[7000:])
+writer.save()
+with open("a.index", "r+b") as file:
+    file.seek(file.read().index(vectors[0].tobytes()))
+    file.write(bytes(vectors[0].nbytes))
+reader.refresh()
+assert len(reader) == 9000
+assert reader.search(vectors[[0, 8999]], 1).values.tolist() == [[0], [0]]
 """
 
 ON_WEBGPU = """
@@ -54,6 +93,23 @@ def test_results_have_the_recorded_hash(windows):
     assert status == 0 and recorded.encode() in out, (out, err)
 
 
+def use_condas_c_library(windows):
+    """Makes programs prefer the ucrtbase.dll beside them to that of wine 8, which lacks complex functions. Returns that of conda."""
+    library = PYTHON.with_name("ucrtbase.dll")
+    if not library.is_file():
+        pytest.skip("needs the ucrtbase.dll of conda-forge's Python for Windows: install micromamba")
+    windows.env["WINEDLLOVERRIDES"] += ";ucrtbase=n,b"
+    return library
+
+
+@pytest.mark.parametrize("name", KERNEL_TESTS)
+def test_kernels(windows, name):
+    if name == "test_fft_kernels":  # its reference calls cexp
+        shutil.copy(use_condas_c_library(windows), BUILD / "tests/kernel")
+    status, out, err = windows(program=BUILD / f"tests/kernel/{name}.exe")
+    assert status == 0 and b"[ RUN      ]" in out, (out, err)
+
+
 def test_a_dll_that_windows_lacks_is_found(tmp_path):
     (tmp_path / "other.exe").write_bytes(PROGRAM.read_bytes().replace(b"bcrypt.dll", b"libgcc.dll"))
     python = next(CACHE.glob("wheel-tools-*/bin/python"))
@@ -67,13 +123,13 @@ def run_all(windows, *commands):
         assert status == 0, (words, out, err)
 
 
-def install_wheel(windows):
-    """Returns the interpreter of a new virtual environment that has the wheel and NumPy."""
+def install_wheel(windows, packages=OLD_NUMPY):
+    """Returns the interpreter of a new virtual environment that has the wheel and the packages."""
     if not PYTHON.is_file():
         pytest.skip("no Python for Windows: set ST_WINDOWS_PYTHON, or install micromamba")
     wheels = CACHE / "windows-wheels"
     got = subprocess.run([sys.executable, "-m", "pip", "download", "-q", "--platform", "win_amd64", "--python-version", "3.11",
-                          "--only-binary", ":all:", "-d", wheels, NUMPY], capture_output=True, timeout=900, check=False)
+                          "--only-binary", ":all:", "-d", wheels, *packages], capture_output=True, timeout=900, check=False)
     if got.returncode != 0:
         pytest.skip("NumPy for Windows cannot be installed from PyPI")
     windows.env["WINEPATH"] = str(PYTHON.parent / "Library/bin")  # where conda keeps OpenSSL and zlib
@@ -81,14 +137,22 @@ def install_wheel(windows):
     pip = next(PYTHON.parent.glob("Lib/ensurepip/_bundled/pip-*.whl")) / "pip"  # unpacking it would take most of the time
     run_all(windows, (PYTHON, ["-m", "venv", "--without-pip", "Jörg"]),
             (python, [f"Z:{pip}", "install", "-q", "--no-compile", "--no-index", "-f", f"Z:{PROGRAM.parent}", "-f", f"Z:{wheels}",
-                      "spiraltorch-c", NUMPY]))
+                      "spiraltorch-c", *packages]))
     return python
 
 
 def test_the_wheel(windows):
     python = install_wheel(windows)
-    run_all(windows, (python, [f"Z:{ROOT}/tests/package/wheel_smoke.py", "jansson: 2.14"]), (python, ["-c", WITH_NUMPY]))
+    run_all(windows, (python, [f"Z:{ROOT}/tests/package/wheel_smoke.py", "jansson: 2.14"]), (python, ["-c", WITH_NUMPY]),
+            (python, ["-c", DTYPES_OF_INTEGERS]), (python, ["-c", REFRESH]))
     assert np.load(windows.folder / "b.values.npy").tolist() == [9, 7]
+
+
+def test_the_wheel_passes_the_tests_of_selection_search_and_tensors(windows):
+    use_condas_c_library(windows)  # for NumPy 2
+    python = install_wheel(windows, CURRENT)
+    status, out, err = windows(f"Z:{ROOT}/tests/package/try_installed.py", "tests/python/search", "tests/python/tensor", program=python)
+    assert status == 0, out.decode(errors="replace")[-9000:] + err
 
 
 def test_the_wheel_on_webgpu(on_lavapipe):

@@ -17,6 +17,7 @@ import spiraltorch as st  # noqa: E402
 from spiraltorch import _engine  # noqa: E402
 
 LONG = 40_000
+SAME_SCALARS = {np.intc: np.int32, np.uintc: np.uint32}  # on Windows, one dtype has two classes
 
 
 def outcome(call: Callable[[], Any]) -> Any:
@@ -24,7 +25,8 @@ def outcome(call: Callable[[], Any]) -> Any:
         result = call()
     except (st.Error, ValueError, IndexError, TypeError) as error:
         return type(error), str(error)
-    return [(type(part), part.dtype, part.shape, part.tobytes()) for part in (result if isinstance(result, tuple) else [result])]
+    parts = result if isinstance(result, tuple) else [result]
+    return [(SAME_SCALARS.get(type(part), type(part)), part.dtype, part.shape, part.tobytes()) for part in parts]
 
 
 def paths_of(call: Callable[[], Any]) -> list[str]:

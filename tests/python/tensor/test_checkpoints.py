@@ -177,7 +177,7 @@ def test_nothing_in_a_file_is_run(protocol, tmp_path):
     program = pickle.dumps({"model": Harm(tmp_path / "ran")}, protocol)
     for content in (archive_of(program).read(), b"\x80\x02" + program, archive_of(f"(S'touch {tmp_path}/ran'\nios\nsystem\n.").read()):
         (tmp_path / "x.pt").write_bytes(content)
-        with pytest.raises(ValueError, match=r"x\.pt: .*" + ("DICT|" if protocol == 0 else "") + r"(posix\.|os )system"):
+        with pytest.raises(ValueError, match=r"x\.pt: .*" + ("DICT|" if protocol == 0 else "") + r"(posix\.|nt\.|os )system"):
             st.load(tmp_path / "x.pt", weights_only=False)
     assert os.listdir(tmp_path) == ["x.pt"]
 

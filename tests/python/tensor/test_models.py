@@ -2,6 +2,7 @@
 """spiraltorch.models with small models that are made here. tests/python/pretrained has real ones."""
 import copy
 import json
+import re
 import subprocess
 import sys
 import types
@@ -181,7 +182,7 @@ def test_pictures_of_16_bits():
     ({"activation_function": "swish"}, "'swish'"),
     ({"scale_attn_by_inverse_layer_idx": True}, "scale_attn_by_inverse_layer_idx is True")])
 def test_what_does_not_fit_is_named(change, words, tmp_path):
-    with pytest.raises(ValueError, match=f"{tmp_path}: .*{words}"):
+    with pytest.raises(ValueError, match=f"{re.escape(str(tmp_path))}: .*{words}"):
         st.models.load(folder_of(tmp_path, SMALL_GPT2 | change, GPT2(SMALL_GPT2).state_dict()))
 
 
