@@ -44,7 +44,7 @@ def _read_narrow(matrices: dtype, file: BinaryIO, kind: str, shape: tuple[int, .
 
 def _fits_float8(weight: Tensor) -> bool:
     """Reading widens FP8 to float32, so only the values show how a weight was stored."""
-    return not (weight.to(float32).numpy(force=True).view("u4") & _BEYOND_FLOAT8).any()
+    return not (weight.detach().to(float32).numpy().view("u4") & _BEYOND_FLOAT8).any()
 
 
 def refuse_quantized(weights: Mapping[str, Tensor], is_declared: bool) -> None:
