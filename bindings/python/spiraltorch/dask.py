@@ -183,12 +183,12 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
         groupby, named columns are left out of the values, and the result is indexed by group, and then by q if q is a sequence. Pass
         nan='omit' to skip NaNs as pandas does. Small groups are shuffled in one pass.
 
-    The first pass bounds each quantile, and the second gathers the elements between the bounds. Each chunk of n elements sends about
-    4.5 sqrt(n) per quantile and row. An array of up to 1 GB, the Dask setting spiraltorch.kept-bytes, stays in memory between the passes,
-    as does a table's partition within its equal share of that. The rest is computed twice, but while the setting is unset, dask.delayed
-    calls and your own functions often run once. Whatever then waits beyond the limit, including the rows of small groups, is written to
-    Dask's temporary-directory, except on a cluster, whose workers spill by themselves. Call persist() on an input that must be read only
-    once. Chunks that are short along dim are joined, and read once.
+    The first pass bounds each quantile, and the second gathers the elements between the bounds. For m quantiles, a chunk's row of n
+    elements sends up to about 5 sqrt(n m). An array of up to 1 GB, the Dask setting spiraltorch.kept-bytes, stays in memory between the
+    passes, as does a table's partition within its equal share of that. The rest is computed twice, but while the setting is unset,
+    dask.delayed calls and your own functions often run once. Whatever then waits beyond the limit, including the rows of small groups, is
+    written to Dask's temporary-directory, except on a cluster, whose workers spill by themselves. Call persist() on an input that must be
+    read only once. Chunks that are short along dim are joined, and read once.
 
     Returns a Dask array, with a leading axis for q if q is a sequence. Compute it before you filter or clip a table with it. With by,
     returns a Dask Series or DataFrame.

@@ -21,8 +21,8 @@ class PartialQuantile:
     A part is a one-dimensional array or a list, and may be empty. Parts with different numeric dtypes are ranked as float64.
 
     Gather sample(part) from all parts, and broadcast bounds(samples). Then gather count(part, bounds) from all parts, and call
-    finish(bounds, counts). Pass samples and counts as lists in the order of the parts. A part of n elements sends about 4.5 sqrt(n) of them
-    per quantile. This object and all its results can be pickled.
+    finish(bounds, counts). Pass samples and counts as lists in the order of the parts. For m quantiles, a part of n elements sends up to
+    about 5 sqrt(n m) of them. This object and all its results can be pickled.
 
     >>> import numpy, spiraltorch
     >>> parts = [numpy.arange(0.0, 1000, 2), numpy.arange(1.0, 1000, 2)]
