@@ -72,6 +72,16 @@ def test_a_constant_gradient_has_no_graph_in_the_legacy_mode(layer, both_semanti
     assert slope.tolist() == [[[1, 0]]] and slope.requires_grad == x.grad.requires_grad == bool(both_semantics)
 
 
+def test_hooks_run_once_beside_an_input_that_gets_zeros(both_semantics):
+    model, x = network()
+    slope, calls = derivative(model(x), x), []
+    slope.register_hook(calls.append)
+    slope.retain_grad()
+    zeros, _ = ours.autograd.grad(slope.sum(), (x, model[0].weight), create_graph=True)
+    assert zeros.tolist() == [[0]] * 5 and zeros.requires_grad
+    assert len(calls) == 1 and slope.grad.tolist() == [[1]] * 5
+
+
 def test_allow_unused(both_semantics):
     model, x = network()
     before, after = ours.autograd.grad(derivative(model(x), x).sum(), (model[0].bias, model[2].bias), allow_unused=True)

@@ -103,8 +103,10 @@ def grad(outputs: _Tensors, inputs: _Tensors, grad_outputs: _Gradients = None, r
     # In either mode, zeros are better than an error. But a recorded pass that gives zeros also gives constant gradients a graph.
     gives_zeros = whole._st_gives_zeros or (needs_all and not create_graph)
     found = whole._differentiate(seed, wanted, create_graph, bool(retain_graph), gives_zeros)
-    if needs_all and not gives_zeros and any(each is None for each in found):
-        found = whole._differentiate(seed, wanted, create_graph, bool(retain_graph), True)
+    missing = tuple(each for each, gradient in zip(wanted, found, strict=True) if gradient is None)
+    if missing and needs_all and not gives_zeros:  # only these, so that no gradient is computed or passed to a hook twice
+        zeros = iter(whole._differentiate(seed, missing, create_graph, bool(retain_graph), True))
+        found = [next(zeros) if each is None else each for each in found]
 
     unused = [number for number, each in enumerate(found) if each is None]
     if unused and needs_all:
