@@ -78,6 +78,16 @@ for (const [name, options] of Object.entries(engines)) {
     });
 }
 
+// Later calls reuse the staging block, so that no export runs while their input is brought in.
+test('the first call of an engine reads an array while memory grows', async () => {
+    const ordinary = await load({ gpu: false });
+    for (const [call, run] of Object.entries(calls)) {
+        const st = await loadGrowing(engines['the module that has everything']), array = st.array('f32', numbers.length);
+        array.data.set(numbers);
+        assert.deepStrictEqual(await run(st, () => array), await run(ordinary, () => numbers), call);
+    }
+});
+
 test('a saved index, ids, groups and quantiles are read from views while memory grows', async () => {
     const st = await loadGrowing({ wasm: fileOf('spiraltorch-all.wasm') });
     const inEngine = (dtype, list) => {
