@@ -175,6 +175,33 @@ static void test_window_between_its_ends(void **state) {
     }
 }
 
+/* Finds rank 0 in the first column and any other in the last, as if another thread changed the row after each search. */
+static size_t find_stale_column(const st_collection *job, size_t rank, const void *next, void *room) {
+    (void)next;
+    (void)room;
+    return rank == 0 ? 0 : job->count - 1;
+}
+
+/* All of a rising row lies between such ends, and nothing of a falling one. */
+static void test_window_between_stale_ends(void **state) {
+    (void)state;
+    enum { LENGTH = 1000, WIDTH = 10, BLOCK = 64 };
+    float rising[LENGTH];
+    for (int i = 0; i < LENGTH; i++) rising[i] = (float)i;
+    choose_isa(ST_ISA_AVX512);
+    kernels.rank_by_bytes = find_stale_column;
+
+    /* That search needs no room, so the guard page can follow the entries. */
+    const st_cpu_layout layout = {.entries = WIDTH + BLOCK, .bytes = SCRATCH_BYTES};
+    const st_cpu_selection selection = {.shape = {.block = BLOCK}, .hi = WIDTH, .layout = layout};
+    void *entries = st_guarded_place(&scratch_pages, layout.entries * sizeof(st_narrow), 1);
+    for (int descending = 0; descending < 2; descending++) {
+        st_cpu_row row = {.kernels = &kernels, .elements = rising, .stride = 1, .length = LENGTH};
+        row.order = st_order_of(ST_F32, descending, ST_NAN_GREATEST);
+        assert_false(st_collect_window(&row, &selection, NULL, entries));
+    }
+}
+
 static int set_up(void **state) {
     (void)state;
     st_random_seed(&rng, 27182818);
@@ -194,6 +221,7 @@ static int tear_down(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_byte_select), cmocka_unit_test(test_outliers_before_nan),
-                                       cmocka_unit_test(test_ordered_copy), cmocka_unit_test(test_window_between_its_ends)};
+                                       cmocka_unit_test(test_ordered_copy), cmocka_unit_test(test_window_between_its_ends),
+                                       cmocka_unit_test(test_window_between_stale_ends)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
