@@ -34,6 +34,24 @@ COPIES: dict[str, Write] = {
     "copy_": lambda x, row: x.copy_(row),
 }
 
+# Each makes an index into a tensor of 2 x 3 from MASK, which is on that tensor's device.
+MASKED: dict[str, Callable[[Any], object]] = {
+    "elements": lambda mask: mask,
+    "rows": lambda mask: mask[:, 0],
+    "columns": lambda mask: (slice(None), mask[0]),
+    "last axis": lambda mask: (..., mask[0]),
+    "in a row": lambda mask: (1, mask[0]),
+    "in a slice": lambda mask: (None, mask[:, 0], slice(1, None)),
+    "in a column": lambda mask: (..., mask[:, 0], 2, None),
+}
+
+
+def write_by_mask(name: str) -> Write:
+    def write(x: Any, value: Any) -> None:
+        x[MASKED[name](st.tensor(MASK).float().to(x.device) > 0)] = value  # a mask that was only moved would keep a copy on the CPU
+
+    return write
+
 
 def written(place: str, write: Write, value: Any, dtype: str, tracks: bool) -> list[Any]:
     """Return the elements after a write, and the gradients of the destination and of a value that is a tensor."""
@@ -71,6 +89,32 @@ def test_a_row(device: str, name: str, dtype: str) -> None:
         assert_as_on_cpu(device, COPIES[name], value, dtype)
 
 
+@pytest.mark.parametrize("dtype", ["float32", "float16", "int32"])
+@pytest.mark.parametrize("name", MASKED)
+def test_a_single_value_by_a_mask_on_the_gpu(device: str, name: str, dtype: str) -> None:
+    for value in (-2.7, numpy.float32(-2.7), st.tensor(-2.7, dtype=st.float64), st.tensor([-2.7], dtype=st.float64)):
+        assert_as_on_cpu(device, write_by_mask(name), value, dtype)
+
+
+def test_a_row_by_a_mask_on_the_gpu(device: str) -> None:
+    assert_as_on_cpu(device, write_by_mask("rows"), st.tensor(ROW, dtype=st.float64), "float32")
+
+
+def test_a_mask_on_the_gpu_is_not_broadcast(device: str) -> None:
+    x = st.ones(2, 3).to(device)
+    with pytest.raises(IndexError, match="mask of shape"):
+        x[x[:1] > 0] = 0.5
+
+
+def test_a_mask_on_the_gpu_may_change_before_the_backward_pass(device: str) -> None:
+    leaf = st.ones(2, 3).to(device).requires_grad_()
+    x, mask = leaf.clone(), st.tensor([1.0, 0.0]).to(device) > 0
+    x[mask] = 0.5
+    mask[1] = True
+    x.sum().backward()
+    assert leaf.grad.tolist() == [[0, 0, 0], [1, 1, 1]]
+
+
 def test_a_state_dict_is_only_uploaded(device: str) -> None:
     layer, state = st.nn.Linear(3, 2).to(device), st.nn.Linear(3, 2).double().state_dict()
     before = counts()
@@ -87,8 +131,10 @@ def test_a_wide_destination_keeps_all_digits(device: str, dtype: str) -> None:
         assert x.tolist() == [2**24 + 1, 0]
 
 
-def test_the_gradient_of_a_broadcast_is_not_summed_in_half_precision(device: str) -> None:
+@pytest.mark.parametrize("by_mask", [False, True])
+def test_the_gradient_of_a_broadcast_is_not_summed_in_half_precision(device: str, by_mask: bool) -> None:
     source = st.ones(1, dtype=st.float64, requires_grad=True)
-    x = st.zeros(2049, dtype=st.float16).to(device).copy_(source)
+    x = st.zeros(2049, dtype=st.float16).to(device)
+    x[x == 0 if by_mask else ...] = source
     x.backward(st.ones_like(x))
     assert source.grad.tolist() == [2049]

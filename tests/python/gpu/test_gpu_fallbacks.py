@@ -46,6 +46,10 @@ FALLBACKS = {
         lambda x: x.to_sparse().to_dense(),
         lambda x: x.repeat_interleave(x.argmax(1), 0),
     ],
+    "`x[mask] = y` with a mask on the GPU, if `y` has a value for each position, or if the index also has another tensor or list": [
+        lambda x: x.index_put((x > 0,), x.flatten().flip(0)),
+        lambda x: x.index_put((x[:, 0] > 0, st.tensor([1, 0, 5])), st.tensor(0.5)),
+    ],
     "`quantile` and the function `st.median`, with weights or for dtypes other than float32": [
         lambda x: st.quantile(x, 0.5, 1, weights=x),
         lambda x: st.quantile(x, 0.5, 1, weights=x[0].cpu()),

@@ -234,11 +234,53 @@ def _as_value(x: Tensor, value: object, axes: int) -> Tensor | float:
     return moved.reshape(moved._shape[extra:]) if extra > 0 and set(moved._shape[:extra]) == {1} else moved
 
 
+def _masked_region(x: Tensor, index: object) -> tuple[Tensor, Tensor, int] | None:
+    """For an index whose only advanced part is a mask on a GPU, return its region, the mask, and the region's axes after the mask's."""
+    parts = index if isinstance(index, tuple) else (index,)
+    positions = [at for at, part in enumerate(parts) if type(part) not in _BASIC]
+    if len(positions) != 1:
+        return None
+    before, mask, after = parts[:positions[0]], parts[positions[0]], parts[positions[0] + 1:]
+    if not isinstance(mask, Tensor) or mask._kind != "bool" or mask.is_cpu:
+        return None
+
+    axes = len(mask._shape)
+    target = region(x, _parse(x, before + (_ALL,) * axes + after)[0])
+    if Ellipsis in before:
+        trailing = sum(type(part) is not int for part in after)
+    else:
+        trailing = len(target._shape) - axes - sum(type(part) is not int for part in before)
+    end = len(target._shape) - trailing
+    return (target, mask, trailing) if target._shape[end - axes:end] == mask._shape and not target._overlaps else None
+
+
+def _set_by_gpu_mask(x: Tensor, index: object, value: object) -> bool:
+    """Write without downloading a mask, if all its positions get the same value. Return whether that was possible."""
+    found = _masked_region(x, index)
+    if found is None:
+        return False
+    target, mask, trailing = found
+    source = _as_value(x, value, trailing)
+    if not isinstance(source, Tensor):
+        source = _engine.full((), x._code, source)
+    elif len(source._shape) <= trailing:
+        source = source.expand(target._shape).to(x.dtype)  # in this order, the gradient is summed in the source's dtype
+    else:
+        return False
+
+    if tracks_grad(x) or tracks_grad(source):
+        mask = mask.clone()  # the caller may change it before the backward pass
+    _engine.map_into(target, _WHERE, mask.reshape(mask._shape + (1,) * trailing), source, target)
+    return True
+
+
 def put(x: Tensor, index: object, value: object, kind: int) -> None:
     """Combine `value` with ``x[index]`` in place, by the engine's reduction `kind`. Autograd tracks the write."""
     is_fill = kind == _SET and (not isinstance(value, complex) or x.dtype.is_complex)
     if is_fill and isinstance(index, Tensor) and isinstance(value, (int, float, complex)) and _is_mask_of(x, index):
         _engine.map_into(x, _WHERE, index, _engine.full((), x._code, value), x)
+        return
+    if kind == _SET and not x.is_cpu and _set_by_gpu_mask(x, index, value):
         return
     basic, advanced = _parse(x, index)
     target = region(x, basic)
