@@ -138,3 +138,13 @@ def test_the_gradient_of_a_broadcast_is_not_summed_in_half_precision(device: str
     x[x == 0 if by_mask else ...] = source
     x.backward(st.ones_like(x))
     assert source.grad.tolist() == [2049]
+
+
+@pytest.mark.parametrize("name", COPIES)
+def test_an_expanded_tensor_gets_its_own_memory_on_the_gpu(device: str, name: str) -> None:
+    def write(x: Any, row: Any) -> None:
+        expanded = x[0].expand(2, 3)
+        COPIES[name](expanded, row)
+        x.add_(expanded)
+
+    assert_as_on_cpu(device, write, st.tensor(ROW, dtype=st.float64), "float32")

@@ -209,14 +209,10 @@ static int store(st_py_value *target, st_value *source, st_value *places, int64_
 /* Moves a tensor to a contiguous copy of its own, which keeps its gradient. */
 static int unshare_memory(st_py_value *object) {
     st_py_call call;
-    st_view view;
     st_value *x = begin_view(&call, (PyObject *)object);
     if (x == NULL) return -1;
-    st_value_view(x, NULL, NULL, &view);
     st_tape_set_recording(call.tape, 1);
-    st_value *space = st_tape_space(call.tape, object->dtype, view.dimensions, view.extents, 0),
-             *copy = st_value_write(space, space, x, NULL);
-    st_value_release(space);
+    st_value *copy = st_value_to(x, st_value_device(x));
     if (st_py_end(&call, copy) < 0) return -1;
     become(object, copy);
     object->is_copy = 1;
