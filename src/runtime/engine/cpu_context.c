@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 
+#include "base/code_size.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
@@ -38,7 +39,8 @@ st_status st_context_open_cpu(const st_host *host, const st_settings *settings, 
     st_processor processor;
     st_backend cpu;
     st_processor_detect(&processor);
-    st_status status = st_processor_disable(&processor, settings->cpu_disable);
+    /* A WebAssembly module has one instruction set, and so none to disable. */
+    st_status status = ST_SAVES_CODE ? ST_OK : st_processor_disable(&processor, settings->cpu_disable);
     if (status != ST_OK) return status;
     st_context *made = st_allocate_zeroed(host, sizeof *made);
     if (made == NULL) {

@@ -3,9 +3,6 @@
 #ifndef ST_TEST_WASM_ADAPTER_H
 #define ST_TEST_WASM_ADAPTER_H
 
-/* A module has one instruction set, which cannot be disabled. A test's loop over the sets runs that one each time. */
-#define st_context_create st_test_context_create
-
 /* WASI's header makes these an error. As undefined functions, they skip the test that calls them. */
 #include <pthread.h>
 #undef pthread_create
