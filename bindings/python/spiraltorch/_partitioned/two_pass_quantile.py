@@ -326,17 +326,12 @@ def are_negative_zeros(grid: Any, i: int, row: int, numbers: list[int]) -> list[
     return list(map(is_negative, numbers))
 
 
-def _neighbors(bounds: Bounds, some: slice, grid: Any) -> Any:
-    """Return the elements below and above some of the quantiles, with shape (2, quantiles, rows)."""
-    counts = list(grid.flat)
-    least, most, ranks = bounds.least[some], bounds.most[some], np.stack([bounds.below[some], bounds.above[some]])
+def _elements_at(ranks: Any, bounds: Bounds, some: slice, counts: list[Counts], ordered: Any, grid: Any) -> Any:
+    """Return the elements at ranks of shape (any, quantiles, rows), for some quantiles. ordered has those between each pair of bounds."""
+    least, most = bounds.least[some], bounds.most[some]
     below, equal, upto, inside = (sum(getattr(one, name)[some] for one in counts) for name in ("below", "equal", "upto", "inside"))
     if (((ranks < below) | (ranks >= upto)) & (bounds.numbers > 0)).any():
         raise _engine.Error(f"x: {CHANGED}; {_KEEP_FIXED}")
-
-    # Each pair of a quantile and a row has its own sorted elements.
-    ordered = gathered(np.stack([one.inside[some].ravel() for one in counts]), [np.concatenate(one.elements[some]) for one in counts])
-    ordered = ordered.reshape(*least.shape, ordered.shape[1])
 
     # A rank falls on the lower bound, between the bounds, or on the upper bound.
     at = ranks - below - equal
@@ -354,6 +349,26 @@ def _neighbors(bounds: Bounds, some: slice, grid: Any) -> Any:
         are_negative = are_negative_zeros(grid, some.start + int(points[0]), int(row), numbers[sides, points, row].tolist())
         found[sides, points, row] = np.where(are_negative, -0.0, 0.0)
     return found
+
+
+def _neighbors(bounds: Bounds, some: slice, grid: Any) -> Any:
+    """Return the elements below and above some of the quantiles, with shape (2, quantiles, rows)."""
+    counts, ranks = list(grid.flat), np.stack([bounds.below[some], bounds.above[some]])
+
+    # Each pair of a quantile and a row has its own sorted elements.
+    ordered = gathered(np.stack([one.inside[some].ravel() for one in counts]), [np.concatenate(one.elements[some]) for one in counts])
+    return _elements_at(ranks, bounds, some, counts, ordered.reshape(*ranks.shape[1:], ordered.shape[1]), grid)
+
+
+# Earlier releases exported these two, as spiraltorch.part_quantiles.
+def at_ranks(ranks: Any, bounds: Bounds, i: int, counts: list[Counts], ordered: Any, grid: Any) -> Any:
+    """Return the element at the given rank in each row, for quantile i. ordered has the sorted elements between the bounds."""
+    return _elements_at(ranks[None, None], bounds, slice(i, i + 1), counts, ordered[None], grid)[0, 0]
+
+
+def is_negative_zero(grid: Any, i: int, row: int, number: int) -> bool:
+    """Return whether the zero with this 0-based number in a row is -0.0. i is the index of the quantile."""
+    return are_negative_zeros(grid, i, row, [number])[0]
 
 
 def result_dtype(dtype: Any, method: Any) -> Any:
