@@ -20,8 +20,8 @@ METAL = {"ST_SIMT_COMPILER": str(ROOT / "tests/simt/metal_model.py"),
 needs_clang = pytest.mark.skipif(shutil.which("clang-14") is None, reason="needs Clang (Debian: clang-14)")
 HAZARDS = [pytest.param(METAL, id="metal", marks=needs_clang), pytest.param({"ST_SIMT_ORDER": "1"}, id="order")]
 
-# Only rules pick the first two. The others search for a NaN, or serve rows beyond a binding, views and shards.
-NOT_IN_THE_QUICK_CHECK = {"heap", "kway", "nan_row", "nan_column", "pick", "view", "merge", "interpolate", "strided_copy"}
+# Only rules pick the first three. The others search for a NaN, or serve rows beyond a binding, views and shards.
+NOT_IN_THE_QUICK_CHECK = {"heap", "kway", "queue_bitonic", "nan_row", "nan_column", "pick", "view", "merge", "interpolate", "strided_copy"}
 
 
 def check(folder: Path, *arguments: str, status: int = 0, backend: str = "cuda", **variables: str) -> tuple[dict, str]:
@@ -44,6 +44,11 @@ def test_the_quick_check_passes_and_runs_each_default_kernel(tmp_path, hazard: d
     kernels = set(re.findall(r'\[ST_GPU_KERNEL_\w+\] = \{"(\w+)"', table))
     ran = {name.rpartition("-")[0] for name in launched(tmp_path)}
     assert len(kernels) > 30 and kernels - ran == NOT_IN_THE_QUICK_CHECK and {"rows", "attention", "decoding_attention"} <= ran
+
+    named = tmp_path / "named"
+    named.mkdir()
+    report, _ = check(named, "--quick", "--only", "topk/lanes-bitonic", **hazard)
+    assert {case["result"] for case in report["cases"]} == {"passed"} and any("queue_bitonic" in name for name in launched(named))
 
 
 @pytest.mark.parametrize("hazard", HAZARDS)
