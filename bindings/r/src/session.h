@@ -3,9 +3,6 @@
 #ifndef ST_R_SESSION_H
 #define ST_R_SESSION_H
 
-/* R passes its user's flags last, so only pragmas can keep the arithmetic of this package's own files exact. */
-#include "exact_arithmetic.h"
-
 #define R_NO_REMAP
 #include <Rinternals.h>
 
