@@ -19,7 +19,10 @@ def column_maker(library: str, dtype: str) -> Callable[[Items], Any]:
     name = dtype.replace("uint", "UInt").replace("int", "Int")
     if library == "pyarrow":
         return lambda items: module.array(items, dtype)
-    return lambda items: module.Series(items, dtype=name if library == "pandas" else getattr(module, name))
+    if library == "polars":
+        return lambda items: module.Series(items, dtype=getattr(module, name))
+    # pandas 1.5 converts a list that mixes small integers and large uint64 values to float64.
+    return lambda items: module.Series(np.array(items, dtype=object), dtype=name)
 
 
 def random_batches(random: np.random.Generator, dtype: str) -> list[Items]:
