@@ -115,6 +115,11 @@ def _normal_iqr() -> Any:
     return scales["normal"]
 
 
+def _leaves_loop_to_numpy() -> bool:
+    """Before 1.11, iqr calls numpy.nanpercentile once. It rounds all quantiles to the first slice's dtype, before SciPy subtracts them."""
+    return tuple(map(int, sys.modules["scipy"].__version__.split(".")[:2])) < (1, 11)
+
+
 @hook("scipy.stats", "iqr", min_size=0)
 def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_policy: Any = "propagate", interpolation: Any = "linear",
          keepdims: Any = False) -> Any:
@@ -131,9 +136,14 @@ def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_po
     with np.errstate(all="raise"):
         first, second = formula(x, np.array(sorted(rng)) / 100, axes, interpolation, NAN_USES[nan_policy], dtype)
         spread = (second - first).reshape(reduced_shape(x.shape, axes, keepdims))
-        result = _scaled(spread, dtype, scale, _normal_iqr() if scale == "normal" else 1.0)
+        normal = _normal_iqr() if scale == "normal" else 1.0
+        result = _scaled(spread, dtype, scale, normal)
+
     other = _dtype_with_nan("iqr", x, spread, axis, nan_policy, scale=scale, interpolation=interpolation)
-    if other is not None:
+    if other is not None and other != dtype and _leaves_loop_to_numpy():
+        narrow_spread = (second.astype(other) - first.astype(other)).reshape(spread.shape)
+        result = _scaled(narrow_spread, other, scale, normal)
+    elif other is not None:
         result = result.astype(other, copy=False)
     return _in_original_order(result, "iqr", x, axis=axis, nan_policy=nan_policy, interpolation=interpolation, keepdims=keepdims)
 
