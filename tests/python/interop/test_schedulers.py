@@ -100,6 +100,7 @@ def test_weight_averaging(options):
     assert average(ours) == pytest.approx(average(theirs), abs=1e-5)
 
 
+@pytest.mark.skipif(theirs.__version__ < "2", reason="PyTorch 1 also resets a batch norm that does not track its statistics")
 def test_update_bn_averages_all_calls_of_batch_norms_only():
     def statistics(torch):
         nn = torch.nn
