@@ -48,10 +48,12 @@ static int is_runner_measured(const st_contest *contest) {
  * - for a multithreaded FFT, the fields that affect rounding, because those always come from the one-thread plan.
  */
 static uint32_t fixed_fields(const st_tuner_thread *self, const st_contest *contest, int32_t withdraws) {
-    const uint32_t bits = 1 << ST_FIELD_MK | 1 << ST_FIELD_RADIX | 1 << ST_FIELD_TILE_COLS,
-                   shares = 1 << ST_FIELD_WG | 1 << ST_FIELD_SEGMENTS;
-    const uint32_t fixed = contest->key.kind != ST_FFT ? 0 : contest->key.threads == 1 ? shares : bits;
-    return withdraws ? fixed : fixed | self->decision.hard_fields;
+    const uint32_t hard_fields = withdraws ? 0 : self->decision.hard_fields;
+    if (contest->key.kind != ST_FFT) return hard_fields;
+
+    const uint32_t thread_fields = 1 << ST_FIELD_WG | 1 << ST_FIELD_SEGMENTS;
+    const uint32_t rounding_fields = 1 << ST_FIELD_MK | 1 << ST_FIELD_RADIX | 1 << ST_FIELD_TILE_COLS;
+    return hard_fields | (contest->key.threads == 1 ? thread_fields : rounding_fields);
 }
 
 /*
