@@ -74,12 +74,15 @@ void st_times_pass_new_year(st_times *times) {
     }
 }
 
+static int is_across_midnight(double earlier, double later) { return later < HOUR && earlier >= DAY - HOUR && earlier < DAY; }
+
 void st_times_pass_midnight(st_times *times) {
     const int falls = times->count > 2 && st_times_fall(times); /* one step across midnight looks like a fall */
     double added = 0, before = time_at(times, 0);
     for (int64_t i = 1; i < times->count; i++) {
-        const double now = time_at(times, i), earlier = falls ? now : before, later = falls ? before : now;
-        if (later < HOUR && earlier >= DAY - HOUR && earlier < DAY) added += falls ? -DAY : DAY;
+        const double now = time_at(times, i);
+        if (!falls && is_across_midnight(before, now)) added += DAY;
+        if (falls && is_across_midnight(now, before)) added -= DAY;
         times->offsets[i] += added;
         before = now;
     }

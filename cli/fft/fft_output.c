@@ -113,6 +113,11 @@ static const char *frequency_unit(const results *all, char unit[ST_HEADING_BYTES
     return unit;
 }
 
+static const char *period_unit(const results *all) {
+    if (all->calendar != NULL) return all->calendar->plural;
+    return all->signal->is_in_seconds ? "s" : all->signal->time.unit;
+}
+
 /* ---- the ways out ---------------------------------------------------------------------------------------------------------- */
 
 static void write_part(st_json_writer *json, const results *all, const char *key, int is_imaginary) {
@@ -210,8 +215,7 @@ int st_results_put_peaks(const st_results *how, const st_signal *signal, const s
     memcpy(columns.names, names + !all.is_numbered, (size_t)columns.count * sizeof *names);
     char unit[ST_HEADING_BYTES];
     if (isatty(STDOUT_FILENO)) all.calendar = st_calendar_unit_of_peaks(signal, peaks);
-    const char *const period = all.calendar != NULL ? all.calendar->plural : signal->is_in_seconds ? "s" : signal->time.unit;
-    const char *const units[] = {frequency_unit(&all, unit), period, shared_unit(signal)};
+    const char *const units[] = {frequency_unit(&all, unit), period_unit(&all), shared_unit(signal)};
     use_names(&all, &columns);
     memcpy(columns.units + all.is_numbered, units, sizeof units);
     all.printed = calloc((size_t)(all.rows * peaks->k) + 1, sizeof *all.printed);
