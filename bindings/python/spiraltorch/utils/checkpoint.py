@@ -168,7 +168,7 @@ class _Segment:
                    if sample._device is None or may_wait)
 
     def check_hooks(self, second: Run) -> None:
-        """Warn if the second call does not stand in for the tensors whose gradients the first call asked for."""
+        """Warn if a tensor of the first call still retains its gradient, or if the second call registered fewer hooks than the first."""
         if any((x := reference()) is not None and x.retains_grad for reference in self.hooked):
             warn_of_inner_tensor("retain_grad")
         elif len(second.hooked) < len(self.hooked):
