@@ -158,13 +158,14 @@ def test_all_elements_are_ranked_on_the_device(device):
 
 @pytest.mark.parametrize("rules", ["", ORIGINAL_RULES], ids=["default", "ruled"])
 def test_the_original_example_runs_the_filter(device, use_rules, rules):
-    default_ns = st.plan(8, 65536, 1024, device=device).predicted_ns
+    default = st.plan(8, 65536, 1024, device=device)
     use_rules(rules)
     x = numpy.random.default_rng(0).standard_normal((8, 65536), dtype="f4")
     plan = st.plan(8, 65536, 1024, device=device)
     ran_filter = runs_filter(lambda: st.topk2d(x, k=1024, device=device), st.topk2d(x, k=1024, device="cpu"))
-    if rules and plan.as_dict()["caps"]["lanes"] == 4:  # so few lanes wait for a heap that it is not priced at twice the filter
-        assert plan.kernel.endswith("shared_heap") and plan.predicted_ns <= 2 * default_ns
+    # With four lanes, a heap is priced at less than twice the filter, unless there are enough cores for two passes.
+    if rules and plan.as_dict()["caps"]["lanes"] == 4 and not default.choice["use_2ce"]:
+        assert plan.kernel.endswith("shared_heap") and plan.predicted_ns <= 2 * default.predicted_ns
     else:
         assert ran_filter
         assert (plan.choice["mkd"] == 1) == ("mkd heap hands over to the filter" in str(plan)) == bool(rules)
