@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Agents over ZeroMQ on loopback: in threads, and in processes that die, stop, come late or only dial."""
-import contextlib
 import json
 import signal
 import stat
@@ -18,12 +17,6 @@ from spiraltorch.mesh import Agent, make_key
 
 zmq = pytest.importorskip("zmq")
 ANY = "tcp://127.0.0.1:*"
-
-
-@pytest.fixture
-def make():
-    with contextlib.ExitStack() as stack:
-        yield lambda *arguments, **options: stack.enter_context(Agent(*arguments, **options))
 
 
 def settle(*agents):

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """How mesh training ends: the guide's loop with a common deadline, and the warning when one agent trains on alone."""
-import contextlib
 import heapq
 import random
 import threading
@@ -14,16 +13,10 @@ from doc_examples import python_blocks
 from patience import until
 from project_paths import ROOT
 
-from spiraltorch.mesh import Agent, UnevenFinishWarning
+from spiraltorch.mesh import UnevenFinishWarning
 
 pytest.importorskip("zmq")
 ANY = "tcp://127.0.0.1:*"
-
-
-@pytest.fixture
-def make():
-    with contextlib.ExitStack() as stack:
-        yield lambda *arguments, **options: stack.enter_context(Agent(*arguments, **options))
 
 
 @pytest.fixture

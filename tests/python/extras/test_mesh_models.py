@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Mesh agents with real models: frozen and integer tensors, large statistics, 16-bit and tied weights, pieces, shares and restarts."""
 import collections
-import contextlib
 import threading
 import time
 import types
@@ -17,12 +16,6 @@ from spiraltorch.mesh._carrier import PIECE, Carrier
 
 pytest.importorskip("zmq")
 ANY = "tcp://127.0.0.1:*"
-
-
-@pytest.fixture
-def make():
-    with contextlib.ExitStack() as stack:
-        yield lambda *arguments, **options: stack.enter_context(Agent(*arguments, **options))
 
 
 @pytest.fixture(params=["spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
