@@ -13,10 +13,10 @@
  * Every message reports the largest load that its sender knows. A report expires unless its owner keeps training. It carries the owner's
  * count of steps, and only a higher count renews it, so agents cannot keep a paused peer's report alive by echoing it.
  *
- * No factor can stand in for an agent that has stopped: the others pull the model toward their own data. That is noticed without a clock,
- * because an agent's clock may stand still while it settles. Time is counted in ticks instead, and a tick is any sign of training: a local
- * update, a change in a neighbor's pace, or a renewed report. An agent has stopped early if many more ticks than usual have passed since
- * its last sign. If all stop together, so do the ticks.
+ * Scaling cannot compensate for an agent that has stopped: the others pull the model toward their own data. That is noticed without a
+ * clock, because an agent's clock may stand still while it settles. Time is counted in ticks instead, and a tick is any sign of training: a
+ * local update, a change in a neighbor's pace, or a renewed report. An agent has stopped early if many more ticks than usual have passed
+ * since its last sign. If all stop together, so do the ticks.
  */
 #include "mesh/agent.h"
 
