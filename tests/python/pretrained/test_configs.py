@@ -128,9 +128,10 @@ def test_is_causal_is_refused_only_if_it_matters(family, tmp_path):
 
 
 @pytest.mark.parametrize("family", ["gpt2", "distilbert"])
-def test_the_common_name_for_the_number_of_heads_is_followed(family, tmp_path):
+@pytest.mark.parametrize("name, value", [("num_attention_heads", 2), ("num_hidden_layers", 1)])
+def test_the_common_name_of_a_size_is_followed(family, name, value, tmp_path):
     checkpoint = Checkpoint(family, tmp_path)
-    assert checkpoint.outcome({**checkpoint.config, "num_attention_heads": 2}) == "equal"
+    assert checkpoint.outcome({**checkpoint.config, name: value}) == "equal"
 
 
 @pytest.mark.parametrize("family", ["llama", "mistral", "qwen2", "qwen3"])

@@ -88,9 +88,17 @@ def activation_of(config: Config, name: str, usual: str) -> Module:
     return GELU(_GELU_FORMULAS[kind]) if kind in _GELU_FORMULAS else ReLU() if kind == "relu" else SiLU()
 
 
+def _preferred_name(config: Config, own: str, common: str) -> str:
+    """transformers accepts the common name of an entry in every family, and prefers it to the family's own."""
+    return own if config.get(common) is None else common
+
+
+def layer_count_of(config: Config, name: str, usual: int) -> int:
+    return config.count(_preferred_name(config, name, "num_hidden_layers"), usual, 256)
+
+
 def heads_of(config: Config, name: str, width: int) -> int:
-    if config.get("num_attention_heads") is not None:  # transformers accepts this name in every family, and prefers it
-        name = "num_attention_heads"
+    name = _preferred_name(config, name, "num_attention_heads")
     heads = config.count(name, 12)
     if width % heads:
         raise ValueError(f"{name} is {heads}; it must divide the hidden size, {width}")

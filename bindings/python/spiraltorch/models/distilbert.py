@@ -6,7 +6,7 @@ from typing import Any, Mapping, cast
 
 from .. import nn
 from .._tensor.tensor import Tensor
-from ._text_models import activation_of, heads_of
+from ._text_models import activation_of, heads_of, layer_count_of
 from .bert import _Embeddings
 from .encoder import Attend, Encoder
 from .family import Config
@@ -46,7 +46,7 @@ class DistilBert(Encoder):
         width = self.config.count("dim", 768)
         renamed = Config(self.config, layer_norm_eps=1e-12, hidden_dropout_prob=self.config.share("dropout", 0.1))
         self.embeddings = _Embeddings(renamed, width, has_types=False)
-        layers = [_Block(self.config, width) for _ in range(self.config.count("n_layers", 6, 256))]
+        layers = [_Block(self.config, width) for _ in range(layer_count_of(self.config, "n_layers", 6))]
         self.transformer = nn.ModuleDict({"layer": nn.ModuleList(layers)})
         self._st_set_defaults()
 

@@ -14,7 +14,7 @@ from .._tensor.views import view
 from ..nn.linear import linear
 from ..nn.parameter import uniform
 from ._causal_attention import Attention, Batch, Cache, cached_length
-from ._text_models import activation_of, heads_of, tokens_of
+from ._text_models import activation_of, heads_of, layer_count_of, tokens_of
 from .decoder import Decoder
 from .family import Config
 
@@ -63,7 +63,7 @@ class _Transformer(nn.Module):
         self.wte = nn.Embedding(config.count("vocab_size", 50257, 1 << 24), width)
         self.wpe = nn.Embedding(config.count("n_positions", 1024, 1 << 24), width)
         self.drop = nn.Dropout(config.share("embd_pdrop", 0.1))
-        self.h = nn.ModuleList([_Block(config, width, epsilon) for _ in range(config.count("n_layer", 12, 256))])
+        self.h = nn.ModuleList([_Block(config, width, epsilon) for _ in range(layer_count_of(config, "n_layer", 12))])
         self.ln_f = nn.LayerNorm(width, epsilon)
 
     def forward(self, input_ids: ArrayLike, cache: Cache | None = None) -> Tensor:
