@@ -141,6 +141,16 @@ def test_a_decoder_follows_a_setting(case, tmp_path):
         assert seen[-2:] == [theirs.encode(text), theirs.apply_chat_template(messages)["input_ids"]]
 
 
+def test_a_damaged_map_is_an_error_only_if_transformers_reads_it(tmp_path):
+    theirs = write_model(tmp_path / "current", "bert", {CONFIG: by_id(PIECES)})
+    write_model(tmp_path / "older", "bert", {})
+    for folder in tmp_path.iterdir():
+        (folder / MAP).write_text("")
+    assert_same_results(tmp_path / "current", theirs)
+    with pytest.raises(ValueError, match=f"{MAP} is not valid JSON"):
+        st.models.load(tmp_path / "older")
+
+
 def test_without_a_config_the_tokenizer_stays_as_it_is(tmp_path):
     write_model(tmp_path, "bert", {FILE: {"normalizer": None}})
     (tmp_path / CONFIG).unlink()

@@ -136,8 +136,14 @@ class TokenizerSettings:
 
     def _read_tokens(self, source: Source) -> None:
         """Collect the declared tokens: those that override the flags in tokenizer.json, and those that are added if it lacks them."""
-        legacy = source.json("special_tokens_map.json", is_needed=False, warns=False)
         by_id, listed = self.config.get("added_tokens_decoder"), _listed_entries(self.config)
+        try:
+            legacy = source.json("special_tokens_map.json", is_needed=False, warns=False)
+        except ValueError:
+            if not isinstance(by_id, dict):
+                raise
+            legacy = {}  # in the current format, transformers does not read this file
+
         if isinstance(by_id, dict):
             named = {**_named_entries(legacy), **_named_entries(self.config)}
             self._overrides = [by_id[number] for number in sorted(filter(str.isdecimal, by_id), key=int)]
