@@ -139,6 +139,12 @@ def test_the_dtype_of_an_iqr_that_omits_nothing() -> None:
     compare("scipy.stats.iqr", [late(stats, "iqr", x, 0, scale=3.0, nan_policy="omit", interpolation="lower") for x in inputs], 1)
 
 
+@pytest.mark.parametrize("name", ["iqr", "median_abs_deviation"])
+def test_a_scale_of_nan_does_not_warn_of_empty_slices(name: str) -> None:
+    stats = pytest.importorskip("scipy.stats")
+    compare(f"scipy.stats.{name}", [late(stats, name, np.ones((1, 3, 4)), 0, scale=np.nan, nan_policy="omit")], 0)
+
+
 def test_quantities() -> None:
     units = pytest.importorskip("astropy.units")
     inputs = [x << units.km for x in arrays("f8", "f4")]

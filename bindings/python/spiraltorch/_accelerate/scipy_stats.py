@@ -59,7 +59,7 @@ def _in_original_order(result: Any, name: str, x: NDArray, **options: Any) -> An
 
 def _checked(x: Any, axis: Any, keepdims: Any, scale: Any, nan_policy: Any) -> NDArray:
     check_options(axis, keepdims)
-    is_scale = scale == "normal" if isinstance(scale, str) else type(scale) in (int, float, np.float64) and scale != 0
+    is_scale = scale == "normal" if isinstance(scale, str) else type(scale) in (int, float, np.float64) and abs(scale) > 0
     require(is_scale and nan_policy in NAN_USES, "this scale= or nan_policy= is not supported")
     return array_of(x, keeps_subclass=True)
 
