@@ -21,7 +21,7 @@ from . import layout, nan_warnings
 from .hooks import hook, require_finite_sums, require_gain
 from .scipy_inputs import NAN_USES, array_of
 from .scipy_quantiles import installed_formula
-from .trials import Private, Samples, columns
+from .trials import Private, Samples, columns, version_of
 
 _MIN_TRIMMED = 256  # the engine is faster below this too, but smaller calls keep SciPy's rounding
 _HUGE_SPREAD = 1e30  # around a median whose sum overflows, floats lie further apart
@@ -117,7 +117,7 @@ def _normal_iqr() -> Any:
 
 def _leaves_loop_to_numpy() -> bool:
     """Before 1.11, iqr calls numpy.nanpercentile once. It rounds all quantiles to the first slice's dtype, before SciPy subtracts them."""
-    return tuple(map(int, sys.modules["scipy"].__version__.split(".")[:2])) < (1, 11)
+    return version_of("scipy") < (1, 11)
 
 
 @hook("scipy.stats", "iqr", min_size=0)
