@@ -35,11 +35,12 @@ def tokens():
     return st.arange(8.0).reshape(1, 4, 2).cos()
 
 
-@pytest.mark.parametrize("dtype", [st.uint8, st.int32, st.int64])
-def test_an_integer_mask_is_added_to_the_scores(dtype):
-    x, mask = tokens(), st.tensor([[1, 1, 0, 0]], dtype=dtype)
+@pytest.mark.parametrize("container", [st.tensor, np.array])
+@pytest.mark.parametrize("dtype", ["uint8", "int32", "int64"])
+def test_an_integer_mask_is_added_to_the_scores(dtype, container):
+    x, mask = tokens(), container([[1, 1, 0, 0]], dtype=dtype)
     found = warned(lambda: F.scaled_dot_product_attention(x, x, x, attn_mask=mask), "^attn_mask: .* True for the keys to attend to")
-    assert st.allclose(found, F.scaled_dot_product_attention(x, x, x, attn_mask=mask.float()), atol=1e-6)
+    assert st.allclose(found, F.scaled_dot_product_attention(x, x, x, attn_mask=st.tensor([[1.0, 1, 0, 0]])), atol=1e-6)
 
 
 @pytest.mark.parametrize("container", [st.tensor, np.array])
@@ -47,10 +48,8 @@ def test_an_integer_mask_is_added_to_the_scores(dtype):
 @pytest.mark.parametrize("need_weights", [False, True])
 @pytest.mark.parametrize(("name", "rows"), [("key_padding_mask", 1), ("attn_mask", 4)])
 def test_multi_head_attention_names_the_integer_mask(name, rows, need_weights, options, container):
-    if container is np.array and name == "attn_mask" and not options:
-        rows = (1, 4)  # a matrix is compared with the causal mask, which needs a tensor
     x, layer = tokens(), st.nn.MultiheadAttention(2, 1, batch_first=True, **options)
-    mask = np.tile([0, 0, 1, 1], (*np.atleast_1d(rows), 1))
+    mask = np.tile([0, 0, 1, 1], (rows, 1))
 
     def attended(mask):
         return layer(x, x, x, need_weights=need_weights, **{name: mask})[0]
@@ -58,6 +57,28 @@ def test_multi_head_attention_names_the_integer_mask(name, rows, need_weights, o
     found = warned(lambda: attended(container(mask)), f"^{name}: .* True for the keys to ignore")
     assert st.allclose(found, attended(st.tensor(mask).float()), atol=1e-6)
     assert st.allclose(attended(container(mask == 1)), attended(st.tensor(mask) * -1e4), atol=1e-6)
+
+
+ATTENTIONS = {
+    "module": lambda x, mask: st.nn.MultiheadAttention(2, 1, batch_first=True)(x, x, x, attn_mask=mask)[0],
+    "unbatched": lambda x, mask: st.nn.MultiheadAttention(2, 1)(x[0], x[0], x[0], attn_mask=mask)[0],
+    "encoder": lambda x, mask: st.nn.TransformerEncoderLayer(2, 1, 4, 0.0, batch_first=True, norm_first=True)(x, mask),
+    "decoder": lambda x, mask: st.nn.TransformerDecoderLayer(2, 1, 4, 0.0, batch_first=True, norm_first=True)(x, x, mask, mask),
+    "function": lambda x, mask: F.scaled_dot_product_attention(x, x, x, mask),
+}
+
+
+@pytest.mark.parametrize("attention", ATTENTIONS.values(), ids=ATTENTIONS)
+@pytest.mark.parametrize("hidden", [np.tri(4) == 0, np.eye(4) == 1], ids=["causal", "diagonal"])
+@pytest.mark.parametrize("dtype", ["float32", "float64"])
+def test_a_square_array_is_a_mask(attention, hidden, dtype):
+    def attended(mask):
+        st.manual_seed(0)
+        return attention(tokens(), mask)
+
+    bias = np.where(hidden, -np.inf, 0).astype(dtype)
+    assert attended(hidden).equal(attended(st.tensor(hidden)))
+    assert attended(bias).equal(attended(st.tensor(bias, dtype=st.float32)))
 
 
 def test_multi_head_attention_adds_a_sparse_mask():

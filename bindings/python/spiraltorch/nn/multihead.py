@@ -12,7 +12,7 @@ from .._tensor import ops as _ops
 from .._tensor.ops import _run
 from .._tensor.tensor import Tensor
 from . import functional as F, init
-from ._operators.attention import attend, causal_mask, is_causal_fused, scaled_dot_product_attention, score_mask, split_heads
+from ._operators.attention import attend, causal_mask, is_causal_fused, mask_tensor, scaled_dot_product_attention, score_mask, split_heads
 from ._registry import former_names
 from .linear import Linear, linear
 from .module import Module
@@ -109,7 +109,7 @@ class MultiheadAttention(Module):
         parts = self._project(query, key, value, is_one)
         queries, keys = parts[0].shape[1], parts[1].shape[1]
         if attn_mask is not None and not is_causal and attn_mask.ndim == 2 and queries == keys:
-            unseen = ~causal_mask(queries, keys)
+            attn_mask, unseen = mask_tensor(attn_mask, query), ~causal_mask(queries, keys)
             is_causal = attn_mask.equal(unseen if attn_mask.dtype is bool_ else attn_mask.new_zeros(()).where(~unseen, -math.inf))
         if key_padding_mask is not None and tuple(key_padding_mask.shape) != (len(parts[1]), keys):
             raise ValueError(f"key_padding_mask: has shape {tuple(key_padding_mask.shape)}; expected {(len(parts[1]), keys)}")

@@ -74,6 +74,12 @@ def fused_attention(query: Tensor, key: Tensor, value: Tensor, mask: OptionalTen
     return _engine.operate(ops._SCALED_ATTENTION, (query, key, value, mask, length), integers, numbers, False)  # type: ignore[return-value]
 
 
+def mask_tensor(mask: Tensor, query: Tensor) -> Tensor:
+    """Convert a mask that is an array. Dense and sparse tensors are returned as they are."""
+    tensor: Tensor = mask if isinstance(getattr(mask, "dtype", None), dtype) else operands((query, mask))[1]
+    return tensor
+
+
 def _warn_of_integer_mask(name: str, mask: Tensor, true_means: str) -> None:
     """Integers are not read as bools, because integer biases work, and because the functions disagree on what True means."""
     warn_caller(f"{name}: has {mask.dtype}, so it is added to the scores, and 0 and 1 hide no key; pass bools that are True for the keys "
@@ -124,8 +130,10 @@ def scaled_dot_product_attention(query: Tensor, key: Tensor, value: Tensor, attn
         attn_mask, is_causal = None, bool(attn_mask)
     if is_causal and attn_mask is not None:
         raise ArgumentError("is_causal: cannot be combined with attn_mask")
-    if isinstance(attn_mask, Tensor) and attn_mask.dtype._category == 1:
-        _warn_of_integer_mask("attn_mask", attn_mask, "attend to")
+    if attn_mask is not None:
+        attn_mask = mask_tensor(attn_mask, query)
+        if attn_mask.dtype._category == 1:
+            _warn_of_integer_mask("attn_mask", attn_mask, "attend to")
     if enable_gqa:
         _check_shared_heads("key", key, query)
         _check_shared_heads("value", value, query)
@@ -157,8 +165,7 @@ def split_heads(x: Tensor, heads: int) -> Tensor:
 
 def _as_bias(name: str, mask: Tensor, query: Tensor) -> Tensor:
     """Return one of multi-head attention's masks as floats to add to the scores."""
-    if not isinstance(mask.dtype, dtype):  # an array
-        mask = operands((query, mask))[1]
+    mask = mask_tensor(mask, query)
     if mask.dtype is bool_:
         return query.new_zeros(()).where(~mask, -math.inf)
     if mask.dtype._category != 1:
