@@ -67,6 +67,17 @@ def test_streams(dtype):
         assert same_bits(found.values, expected.values) and same_bits(found.indices, expected.indices)
 
 
+@pytest.mark.parametrize("make", [lambda x: array.array("d", x), lambda x: memoryview(numpy.array(x)), lambda x: st.tensor(x).double()],
+                         ids=["array", "memoryview", "tensor"])
+def test_any_container_may_follow_a_masked_chunk_but_not_times(make):
+    later, times = make([5.0, 2.0]), numpy.array([1, 2], "M8[s]")
+    found = st.stream_topk([numpy.ma.masked_equal([1.0, 9.0, 3.0], 9), later], 2)
+    assert (found.values.tolist(), found.indices.tolist()) == ([5, 3], [3, 2])
+    for call in st.stream_topk, st.stream_quantile:
+        with pytest.raises(TypeError, match="has dtype float64, and the first has datetime64"):
+            call([times, later], 1)
+
+
 def test_streams_of_views_and_generators():
     x = numpy.arange(100, dtype="int32")
     assert st.stream_topk((x[start::-3] for start in (99, 50, 10)), 2).values.tolist() == [99, 96]

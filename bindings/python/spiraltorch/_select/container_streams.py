@@ -41,6 +41,12 @@ class Reader:
             return data.for_selection(data.unmasked())
         return data.array() if data.mask is None else data.array()[~data.mask]
 
+    def numpy_array(self, chunk: object, number: int) -> Any:
+        """Return a chunk as NumPy's array, with its mask. The override of array() would leave buffers and tensors as they are."""
+        data = self.input(chunk, number)
+        array = Input.array(data)
+        return array if data.mask is None else np.ma.MaskedArray(array, data.mask)
+
 
 def nan_error(message: str) -> Exception:
     error = _engine.Error(message)
@@ -54,10 +60,9 @@ def topk_by_merging(chunks: Iterable[Any], k: Any, largest: bool, is_sorted: boo
     reader, length = Reader(), 0
     best: list[Any] = []  # one selection, from the second chunk on
     for number, chunk in enumerate(chunks):
-        data = reader.input(chunk, number)
-        if data.ndim != 1:
-            raise ValueError(f"chunks: number {number} has {data.ndim} axes, not 1")
-        array = data.array() if data.mask is None else np.ma.MaskedArray(data.array(), data.mask)
+        array = reader.numpy_array(chunk, number)
+        if array.ndim != 1:
+            raise ValueError(f"chunks: number {number} has {array.ndim} axes, not 1")
         if best and array.dtype != best[0].values.dtype:
             raise TypeError(f"chunks: number {number} has dtype {array.dtype}, and the first has {best[0].values.dtype}; cast all to "
                             "one dtype")
@@ -82,7 +87,7 @@ def time_quantiles(reopen: Callable[[], Iterable[Any]], q: Any, method: Any, nan
         nonlocal count, missing
         reader, count, missing = Reader(), 0, 0
         for number, chunk in enumerate(reopen()):
-            array = reader.array(chunk, number)
+            array = np.ma.compressed(reader.numpy_array(chunk, number))
             dtypes[1:] = [array.dtype]
             if array.dtype != dtypes[0]:
                 raise TypeError(f"chunks: one has dtype {array.dtype}, and the first has {dtypes[0]}; cast all to one dtype")
