@@ -19,7 +19,7 @@ from ._core.dtypes import ArrayLike, numpy
 from ._core.errors import ArgumentWarning, warn_caller
 from ._core.masks import unmasked_array
 from ._core.untracked import untracked_number
-from ._hyperbolic.arguments import alike, check_shape, curvature_of, elements, matrix_elements, row_indices
+from ._hyperbolic.arguments import alike, as_array, check_shape, curvature_of, elements, matrix_elements, row_indices
 from ._search.precision import PrecisionWarning
 from ._tensor.ops import _wrap
 from ._tensor.tensor import Tensor
@@ -154,11 +154,12 @@ class Hypergrad:
         """Add a (rows, cols) array to the gradient. A complex64 array, (rows, cols / 2), is read as interleaved real and imaginary parts.
         """
         name = "wave"
-        if getattr(wave, "dtype", None) == "complex64":
+        array = as_array(wave, name)
+        if array.dtype == "complex64":
             # Without its axes of length 1, a column stays flat when its parts are interleaved.
-            wave = numpy.ascontiguousarray(unmasked_array(wave, name).squeeze()).view("float32")
+            array = numpy.ascontiguousarray(array.squeeze()).view("float32")
             name = "wave, as real and imaginary parts"
-        _engine.hypergrad_run(self._held, 0, matrix_elements(wave, name, self.shape), None)
+        _engine.hypergrad_run(self._held, 0, matrix_elements(array, name, self.shape), None)
 
     def accumulate_pair(self, prediction: ArrayLike, target: ArrayLike) -> None:
         """Add prediction - target, the gradient of half their squared distance. Both have shape (rows, cols)."""

@@ -61,6 +61,14 @@ def test_a_complex_wave_has_half_the_columns():
         assert accumulated("accumulate_wave", wave.reshape(2, 6)) == POINTS.tolist()
 
 
+@pytest.mark.parametrize("library", ["spiraltorch", "torch"])
+def test_a_complex_wave_may_be_a_tensor(library):
+    wave = POINTS.view("complex64")
+    tensor = pytest.importorskip(library).tensor
+    for each in tensor(wave), tensor(wave.T.copy()).T, tensor(wave.conj()).conj():
+        assert accumulated("accumulate_wave", each) == POINTS.tolist()
+
+
 def test_gradients_follow_the_axes_of_their_rows():
     rows = numpy.arange(6).reshape(2, 3)
     for shape in ((2, 3, 4), (6, 4), (24,)):

@@ -25,7 +25,7 @@ _WITH_GRADIENTS = {"poincare_add": _POINCARE_ADD, "poincare_exp": _POINCARE_EXP,
 _LEARN_POINTS = "to learn it, use geoopt, or give SpiralTorch's tensors to add, exp, log, distance or linear of spiraltorch.poincare"
 
 
-def _numbers(x: typing.Any, name: str) -> typing.Any:
+def as_array(x: typing.Any, name: str) -> typing.Any:
     """Return x as a NumPy array of its own dtype."""
     warn_of_download(x, name, "hyperbolic geometry")
     if isinstance(x, Tensor):
@@ -33,8 +33,13 @@ def _numbers(x: typing.Any, name: str) -> typing.Any:
             raise TypeError(f"{name}: has a gradient, which would be lost here; give {name}.detach()")
         x = on_host("hyperbolic geometry", x)._elements()
     elif type(x).__module__.partition(".")[0] == "torch":
-        x = untracked_array(x, name, _LEARN_POINTS).detach().cpu()
-    array = unmasked_array(x, name)
+        x = untracked_array(x, name, _LEARN_POINTS).detach().cpu().resolve_conj()
+    return unmasked_array(x, name)
+
+
+def _numbers(x: typing.Any, name: str) -> typing.Any:
+    """Like as_array, but raises TypeError unless the elements are real numbers."""
+    array = as_array(x, name)
     if array.dtype.kind not in "fiub":
         raise TypeError(f"{name}: elements of {array.dtype}; expected numbers")
     return array
