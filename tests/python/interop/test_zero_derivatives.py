@@ -64,7 +64,8 @@ def test_every_order(wrap, activation, both_semantics):
     assert x.grad.tolist() == [[0]] * 5 if both_semantics else x.grad is None
 
 
-@pytest.mark.parametrize("layer", [ours.relu, lambda x: ours.nn.functional.max_pool1d(x, 2)], ids=["relu", "max_pool1d"])
+@pytest.mark.parametrize("layer", [ours.relu, lambda x: ours.nn.functional.max_pool1d(x, 2),
+                                   lambda x: ours.utils.checkpoint.checkpoint(ours.relu, x)], ids=["relu", "max_pool1d", "checkpoint"])
 def test_a_constant_gradient_has_no_graph_in_the_legacy_mode(layer, both_semantics):
     x = ours.tensor([[[1., -1.]]], requires_grad=True)
     slope = derivative(layer(x), x)
@@ -86,6 +87,13 @@ def test_allow_unused(both_semantics):
     model, x = network()
     before, after = ours.autograd.grad(derivative(model(x), x).sum(), (model[0].bias, model[2].bias), allow_unused=True)
     assert after is None and (before.tolist() == [0] * 8 if both_semantics else before is None)
+
+
+def test_allow_unused_with_a_derivative_inside_a_checkpoint(both_semantics):
+    model, x = network()
+    slope = ours.utils.checkpoint.checkpoint(lambda x: derivative(model(x), x), x)
+    found, = ours.autograd.grad(slope.sum(), model[0].bias, allow_unused=True)
+    assert found.tolist() == [0] * 8 if both_semantics else found is None
 
 
 def test_a_linear_function_is_still_refused(both_semantics):

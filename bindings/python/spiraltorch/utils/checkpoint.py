@@ -103,6 +103,7 @@ class _Segment:
         self.saved = [SavedTensor(each) for each in _tensors_in((call.args, call.keywords))]
         self.origin = f"\nThe first call came from:\n{''.join(traceback.format_stack()[:-2])}" if options.debug else ""
         self.mode_changes = recomputation.mode_changes
+        self.gives_zeros = Tensor._st_gives_zeros  # both calls must agree on whether a tensor behind a zero derivative is a source
         self.sources: list[int] = []
         self.shapes: list[tuple[int, ...]] = []
         self.samples: list[Tensor] = []
@@ -118,7 +119,7 @@ class _Segment:
     def record(self) -> typing.Any:
         """Run the call, and replace its graph with one node that depends on its sources."""
         start, result, outputs, run = self.run()
-        found = joined(outputs, outputs)._differentiate_since(start, False) if outputs else []
+        found = joined(outputs, outputs)._differentiate_since(start, False, self.gives_zeros) if outputs else []
         if not found:
             return result
 
@@ -145,7 +146,7 @@ class _Segment:
 
         is_same = self.has_same_results(outputs)
         self.check_hooks(run)
-        found = {key: gradient for key, _, gradient in joined(outputs, gradients)._differentiate_since(start, True)}
+        found = {key: gradient for key, _, gradient in joined(outputs, gradients)._differentiate_since(start, True, self.gives_zeros)}
         if found.keys() != set(self.sources):
             raise self.mismatch()
         if not is_same:
@@ -211,6 +212,9 @@ def checkpoint(function: typing.Callable[..., typing.Any], *args: object, use_re
     Unlike with PyTorch's ``use_reentrant=False``, gradients flow through the tensors of the second call, whatever `use_reentrant` says. A
     tensor that the first call computes, such as an activation that a forward hook stores, gets no gradient through the result.
     ``register_hook``, ``retain_grad`` and ``autograd.grad`` give a CheckpointWarning for it. A hook that both calls register does run.
+
+    If the function itself computes a ``create_graph`` gradient, ``backward`` gives no ``grad`` to a tensor that lies only behind the zero
+    derivative of a ReLU or of max pooling, such as a bias. PyTorch gives zeros, to which an optimizer applies weight decay.
 
     With `preserve_rng_state`, both calls draw the same random numbers, which dropout needs, unless another thread draws from the default
     generator meanwhile. `context_fn` returns two context managers, one for each call.
