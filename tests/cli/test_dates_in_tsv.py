@@ -19,7 +19,7 @@ def test_the_error_names_the_option(delimiter: str, form: str) -> None:
         assert "is a date, not a number; --type date reads it" in error("topk", "-c", "sampled", input=text, status=1)
 
 
-@pytest.mark.parametrize("cell", ["28 Mai 2026", "28. 4. 2026", "3 août 2026"])
+@pytest.mark.parametrize("cell", ["28 Mai 2026", "28. 4. 2026", "3 août 2026", "28 04 2026", "3. März 2026", "3 févr. 2026", "28 DIC 2026"])
 def test_dates_in_other_languages_get_the_error_of_csv(cell: str) -> None:
     tsv, csv = (error("topk", "-c", "sampled", input=table(delimiter, [cell] * 3), status=1) for delimiter in "\t,")
     assert tsv == csv and f'"{cell}" is not a number' in tsv
@@ -37,6 +37,7 @@ def test_the_option_reads_them() -> None:
 
 @pytest.mark.parametrize("cells", [
     ["5 kg", "12 kg"], ["5 of 20", "12 of 20"], ["5 of 2000", "12 of 2000"], ["5 / 2048", "12 / 2048"], ["5 per 1000", "12 per 1000"],
-    ["5 per 5000", "12 per 5000"], ["0 von 2000", "12 von 20"], ["5 13 2000", "12 13 2000"]], ids=str)
+    ["5 per 5000", "12 per 5000"], ["0 von 2000", "12 von 20"], ["5 13 2000", "12 13 2000"],
+    ["5 GPUs 2048", "12 GPUs 2048"], ["5 sets 2000", "12 decks 2000"], ["5 per 2000", "12 per 2000"], ["5 8 2048", "12 12 2048"]], ids=str)
 def test_numbers_before_words_are_still_read(cells: list[str]) -> None:
     assert run("topk", "-k", 1, "-c", "sampled", input=table("\t", cells), check=0).out == "0\t0\t1\t12\n"

@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "delimited/dates.h"
 #include "delimited/first_lines.h"
@@ -85,10 +86,31 @@ static int is_value(const st_dialect *dialect, const st_plain_field *text) {
     return kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
 }
 
-/*
- * Whether a cell is a date of several words. The month may be in another language, so any word of three or more bytes counts as one, if
- * it is between a day and a likely year. That leaves out "12 of 2000" and "5 per 1000".
- */
+/* Whether a word is the name of a month, or its first three or more bytes, in English, German, Dutch or a major Romance language. */
+static int is_month_name(st_plain_field word) {
+    static const char *const names[] = {"january february march april may june july august september october november december",
+                                        "januar februar märz mrz mai juni juli oktober dezember",
+                                        "januari februari maart mrt mei augustus",
+                                        "janvier février mars avril juin juillet août septembre octobre novembre décembre",
+                                        "enero febrero marzo abril mayo junio julio agosto septiembre octubre noviembre diciembre",
+                                        "janeiro fevereiro março maio junho julho setembro outubro novembro dezembro",
+                                        "gennaio febbraio aprile maggio giugno luglio settembre ottobre dicembre"};
+    word.length -= word.length > 1 && word.text[word.length - 1] == '.';
+    if (word.length < 3) return 0;
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        for (const char *at = names[i]; *at != '\0'; at++)
+            if ((at == names[i] || at[-1] == ' ') && strncasecmp(at, word.text, word.length) == 0) return 1;
+    return 0;
+}
+
+/* A month in digits needs a leading 0 or a period, as in "28 04 2026" and "28. 4. 2026". Three plain integers may be anything. */
+static int is_month(st_plain_field word) {
+    if (!st_is_digit(word.text[0])) return is_month_name(word);
+    return is_integer_between(word, 1, 12) && (word.text[0] == '0' || has_character(&word, '.'));
+}
+
+/* Whether a cell is a date of several words, even one that --type date cannot read. "12 of 2000" and "2 GPUs 2048" are not. */
 static int is_spaced_date(st_plain_field cell) {
     static const st_dialect blanks = {.delimiter = ' ', .line_end = '\n'};
     st_trim_blanks(&cell.text, &cell.length);
@@ -98,8 +120,7 @@ static int is_spaced_date(st_plain_field cell) {
     st_plain_fields words = st_plain_fields_of(&blanks, cell.text, cell.length);
     st_plain_field day, month, year;
     if (!st_plain_fields_next(&words, &day) || !st_plain_fields_next(&words, &month) || !st_plain_fields_next(&words, &year)) return 0;
-    const int is_month = st_is_digit(month.text[0]) ? is_integer_between(month, 1, 12) : month.length >= 3;
-    return is_integer_between(day, 1, 31) && is_month && is_integer_between(year, 1600, 2099);
+    return is_integer_between(day, 1, 31) && is_month(month) && is_integer_between(year, 1600, 2099);
 }
 
 int st_line_has_value(const st_dialect *dialect, const st_first_lines *lines, int at) {
