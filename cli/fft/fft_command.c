@@ -171,10 +171,12 @@ static int64_t density_segment(const fft_args *want, const st_signal *signal) {
 
 /* Plots have the unit that a terminal would show for their peaks, or else for the density. */
 static int draw_plots(const fft_args *want, const st_signal *signal, st_context *context, const st_peaks *peaks, const st_signal *density) {
-    st_signal_plot plot = {.signal = signal, .context = context, .range = &want->range, .window = (st_window)want->window};
+    st_plot_range range = want->range;
+    st_signal_plot plot = {.signal = signal, .context = context, .range = &range, .window = (st_window)want->window};
     const int follows_peaks = want->has_peaks || (want->picture && !want->density);
     plot.calendar =
         follows_peaks ? st_calendar_unit_of_peaks(signal, peaks) : st_calendar_unit_of_transform(signal, density_segment(want, signal));
+    if (plot.calendar != NULL) st_signal_convert_range(signal, plot.calendar, &range);
 
     plot.path = want->picture;
     plot.segment = density_segment(want, signal);

@@ -34,15 +34,14 @@ static void name_unit(const st_signal *signal, char unit[TEXT]) {
         snprintf(unit, TEXT, "unit of %s", is_the_columns ? signal->time.name : "time");
 }
 
-/* A plot whose signal and range count time in the unit that is shown. It points into itself, so it must not be copied. */
+/* A plot whose signal counts time in the unit that is shown. It points into itself, so it must not be copied. */
 typedef struct converted_plot {
     st_signal_plot plot;
     st_signal signal;
-    st_plot_range range;
 } converted_plot;
 
 /* --range is in Hz, as printed frequencies are in a pipe. A range that makes no sense in Hz was read from the axis. */
-static void convert_range(const st_signal *signal, const st_calendar_unit *unit, st_plot_range *range) {
+void st_signal_convert_range(const st_signal *signal, const st_calendar_unit *unit, st_plot_range *range) {
     const double highest = isfinite(range->high) ? range->high : range->low;
     if (highest == 0) return;
     const double nyquist = signal->rate / 2, bin = signal->rate * unit->seconds / st_sample_times_of(signal).span;
@@ -57,11 +56,8 @@ static void convert_range(const st_signal *signal, const st_calendar_unit *unit,
 static const st_signal_plot *convert(const st_signal_plot *plot, converted_plot *to) {
     const st_calendar_unit *unit = plot->calendar;
     if (unit == NULL) return plot;
-    *to = (converted_plot){.plot = *plot, .signal = *plot->signal, .range = *plot->range};
+    *to = (converted_plot){.plot = *plot, .signal = *plot->signal};
     to->plot.signal = &to->signal;
-    to->plot.range = &to->range;
-
-    convert_range(plot->signal, unit, &to->range);
     to->signal.rate *= unit->seconds;
     to->signal.is_in_seconds = 0;
     snprintf(to->signal.time.unit, sizeof to->signal.time.unit, "%s", unit->name);

@@ -10,7 +10,7 @@ typedef struct st_signal_plot {
     const char *path;
     const st_signal *signal;
     st_context *context;
-    const st_plot_range *range;
+    const st_plot_range *range;       /* in the unit that is shown */
     int64_t segment;                  /* of the density or the spectrogram; for the latter, 0 derives it from the signal's length */
     const st_calendar_unit *calendar; /* replaces seconds; may be NULL */
     st_window window;                 /* of the amplitudes; the default is Hann's, unless that hides a peak */
@@ -18,6 +18,9 @@ typedef struct st_signal_plot {
 
 /* Checks that plots are supported and path is writable. */
 int st_signal_picture_check(const char *command, const char *path);
+
+/* Converts --range to cycles per `unit`, with a note if it was in Hz. */
+void st_signal_convert_range(const st_signal *signal, const st_calendar_unit *unit, st_plot_range *range);
 
 /* Plots amplitudes in decibels, or the result of st_signal_density if that is given. Labels the peaks that are not noise. */
 int st_signal_draw_spectrum(const st_signal_plot *plot, const st_peaks *peaks, const st_signal *density);

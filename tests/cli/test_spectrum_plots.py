@@ -90,6 +90,8 @@ def test_dated_samples_have_the_unit_of_the_terminal(tmp_path, hours, period, un
     assert positions(pixels) == pytest.approx([0.25], abs=0.01) and "--range" not in said
     pixels, said = plot(tmp_path, *arguments, "--range", f"0:{2 / seconds}")
     assert positions(pixels) == pytest.approx([0.5], abs=0.01) and f"was read in Hz; the plot shows cycles per {unit}" in said
+    said = plot(tmp_path, *arguments, "--range", f"0:{2 / seconds}", "--spectrogram", tmp_path / "s.png")[1]
+    assert said.count("was read in Hz") == 1
 
 
 def test_a_density_per_day_is_plotted_as_with_that_rate(tmp_path):
