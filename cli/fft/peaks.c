@@ -138,10 +138,8 @@ static int find_fitted(const st_signal *signal, st_context *context, int uses_ha
         for (int64_t i = 0; i < signal->cols; i++) line[i] /= size.deviation; /* whose squares then neither overflow nor vanish */
 
         const double least = rounding_floor(signal, &size, phase_error) / size.deviation;
-        const st_status done = st_tone_search_run(&search, line, least, &progress, &all->counts[row]);
-        if (done != ST_OK) status = st_input_fail(signal->command, done);
-        if (st_cli_interrupted()) status = ST_CLI_INTERRUPTED;
-        for (int64_t i = 0; i < all->counts[row] && done == ST_OK; i++)
+        status = st_tone_search_run(&search, line, least, &progress, &all->counts[row]);
+        for (int64_t i = 0; i < all->counts[row] && status == ST_CLI_OK; i++)
             all->peaks[row * all->k + i] = (st_peak){search.found[i].cycles, search.found[i].amplitude * size.deviation};
     }
     st_progress_hide(&progress);

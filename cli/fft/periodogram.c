@@ -142,3 +142,11 @@ st_status st_periodogram_run(const st_periodogram *of, const double *numbers) {
     for (int64_t k = of->plain_end; k <= of->sums.last; k++) of->powers[k] = scale * apply(form++, z + 2 * k);
     return ST_OK;
 }
+
+double st_periodogram_highest(const st_periodogram *of, double low, double high) {
+    const double bins_per_cycle = of->sums.period / of->sums.sampling.span;
+    const int64_t first = (int64_t)ceil(fmax(0, low) * bins_per_cycle), last = (int64_t)fmin((double)of->sums.last, high * bins_per_cycle);
+    double highest = 0;
+    for (int64_t k = first; k <= last; k++) highest = fmax(highest, of->powers[k]);
+    return highest;
+}

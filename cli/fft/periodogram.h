@@ -28,4 +28,7 @@ void st_periodogram_close(st_periodogram *of);
 /* Fills `powers`, from numbers without their least-squares line. Can return ST_E_MEMORY. */
 st_status st_periodogram_run(const st_periodogram *of, const double *numbers);
 
+/* The highest power of the last run between two frequencies, in cycles per span. */
+double st_periodogram_highest(const st_periodogram *of, double low, double high);
+
 #endif

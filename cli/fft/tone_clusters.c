@@ -84,11 +84,8 @@ static int is_crowded(const cluster *group, const st_tone_fit *fit, const st_kno
 /* Whether the residual has a peak near the cluster that is large, or neither small nor noise. */
 static int leaves_much(const cluster *group, const st_tone_fit *fit, const st_periodogram *residual, double amplitude) {
     const st_fourier_sums *sums = &residual->sums;
-    const double bins_per_cycle = sums->period / sums->sampling.span, count = (double)sums->sampling.count;
-    const int64_t first = (int64_t)ceil(fmax(ST_TONE_SLOWEST, group->low - reach) * bins_per_cycle);
-    const int64_t last = (int64_t)fmin((double)sums->last, (group->high + reach) * bins_per_cycle);
-    double highest = 0;
-    for (int64_t k = first; k <= last; k++) highest = fmax(highest, residual->powers[k]);
+    const double count = (double)sums->sampling.count;
+    const double highest = st_periodogram_highest(residual, fmax(ST_TONE_SLOWEST, group->low - reach), group->high + reach);
 
     if (sqrt(highest) > 0.5 * amplitude) return 1; /* the flat spectrum of a click passes for noise */
     const double mean_power = 4 * fit->squares / (count * count);

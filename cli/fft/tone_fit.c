@@ -227,3 +227,13 @@ void st_tone_fit_improve(st_tone_fit *fit, const st_sample_times *line, const do
     fit->squares = squares;
     measure_overlaps(fit, &normal);
 }
+
+void st_tone_fit_restore(st_tone_fit fit, const st_sample_times *line, const double *rest, double *numbers) {
+    fit.offset = fit.slope = 0;
+    for (int32_t t = 0; t < fit.count; t++) {
+        fit.tones[t].cosine = -fit.tones[t].cosine;
+        fit.tones[t].sine = -fit.tones[t].sine;
+    }
+    equations unused;
+    add_up(&fit, line, rest, numbers, &unused);
+}

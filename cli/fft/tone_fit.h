@@ -42,4 +42,7 @@ void st_tone_fit_add(st_tone_fit *fit, const st_sample_times *line, double cycle
  */
 void st_tone_fit_improve(st_tone_fit *fit, const st_sample_times *line, const double *numbers, double rounding, double *rest);
 
+/* Adds the tones of a fit to `rest`, a residual from which they were subtracted, and writes the sum to `numbers`. */
+void st_tone_fit_restore(st_tone_fit fit, const st_sample_times *line, const double *rest, double *numbers);
+
 #endif

@@ -5,6 +5,9 @@
  * The search and the fit minimize the same sum of squares, in which all samples count alike. So a tone at either end of the row is found
  * as well as one in the middle. Unfitted tones bias the fitted ones, so up to eight tones above the noise are fitted even if fewer are
  * requested.
+ *
+ * Without a window, a peak that stays in the residual has high sidelobes, which would pass for tones. So the search removes what is left
+ * at a known tone before it takes a lower peak: it fits that tone again, and fits unresolved neighbors although they are not listed.
  */
 #include "fft/tones.h"
 
@@ -16,8 +19,17 @@
 #include "support/interrupt.h"
 #include "support/options.h"
 
-/* A tone this close to another is not listed, but it would bias that one if it were left out of the joint fit. In cycles. */
+/* A tone this close to another is not listed, but it is fitted. It would bias that one, and its sidelobes would be listed. In cycles. */
 static const double unresolved_distance = 0.6;
+
+/* Between two fits of a tone, the amplitudes of the search must fall by this factor. No fit removes all of a tone that is not steady. */
+static const double refit_interval = 3;
+
+/* A tone as it was subtracted from the row. */
+typedef struct subtracted_tone {
+    st_tone tone;
+    double level; /* the amplitude that the search had reached at its last fit */
+} subtracted_tone;
 
 typedef struct findings {
     const st_tone_search *search;
@@ -26,6 +38,7 @@ typedef struct findings {
     int is_one_by_one; /* the joint fit is complete */
     st_known_tones known;
     st_peak first_fits[ST_MOST_FITS]; /* each tone before later ones were fitted with it */
+    subtracted_tone subtracted[ST_MOST_FITS];
 } findings;
 
 /* A tone has three unknowns. */
@@ -44,17 +57,13 @@ static int open_periodogram(st_tone_search *search, const st_signal *signal, st_
 }
 
 int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_context *context, int64_t k, int uses_hann) {
-    *search = (st_tone_search){.sampling = st_sample_times_of(signal), .k = k, .uses_hann = uses_hann};
+    *search = (st_tone_search){.signal = signal, .context = context, .k = k, .uses_hann = uses_hann};
+    search->sampling = st_sample_times_of(signal);
     search->rest = malloc((size_t)signal->cols * sizeof *search->rest);
     search->scratch = malloc((size_t)signal->cols * sizeof *search->scratch);
     search->found = malloc((size_t)(ST_MOST_FITS + search->sampling.span / 4 + 2) * sizeof *search->found);
     if (search->rest == NULL || search->scratch == NULL || search->found == NULL) return st_signal_no_memory(signal);
-
-    /* Fitted tones that meet are listed as one. That can hide most of the joint fit, and half of the others. */
-    const int may_read_more = 2 * k + ST_TONES_TOGETHER > most_fits(&search->sampling);
-    const int status = uses_hann ? ST_CLI_OK : open_periodogram(search, signal, context);
-    if (status != ST_CLI_OK || !(uses_hann || may_read_more)) return status;
-    return st_windowed_open(&search->windowed, signal, context, ST_WINDOW_HANN);
+    return uses_hann ? st_windowed_open(&search->windowed, signal, context, ST_WINDOW_HANN) : open_periodogram(search, signal, context);
 }
 
 void st_tone_search_close(st_tone_search *search) {
@@ -103,6 +112,7 @@ static void record_fit(findings *all) {
     for (int32_t t = 0; t < all->fit.count; t++) {
         const st_tone *tone = &all->fit.tones[t];
         const int64_t number = known->count - all->fit.count + t;
+        all->subtracted[number] = (subtracted_tone){*tone, known->seen[known->count - 1].amplitude};
         const st_peak fitted = {tone->cycles, hypot(tone->cosine, tone->sine)};
         /* A window is asked for to discount the ends of the row. The fit does not, so it is overruled where the window saw little. */
         const int is_at_the_ends = all->search->uses_hann && fitted.amplitude > 4 * known->seen[number].amplitude;
@@ -157,6 +167,28 @@ static void settle(findings *all, st_next_tone *next) {
     *next = st_next_tone_of_periodogram(&search->periodogram, &all->known, search->rest, search->scratch);
 }
 
+/*
+ * A fit is biased by the tones that are found later, and its error stays in the residual. Fits each tone again whose error is higher than
+ * the next peak. This only cleans the residual: known.fitted is not changed.
+ */
+static st_status refit_biased(findings *all, st_next_tone *next) {
+    const st_tone_search *search = all->search;
+    const double level = next->seen.amplitude;
+    int has_changed = 0;
+    for (int64_t i = 0; i < all->known.count; i++) {
+        subtracted_tone *old = &all->subtracted[i];
+        const double error = sqrt(st_periodogram_highest(&search->periodogram, old->tone.cycles - 1, old->tone.cycles + 1));
+        if (error <= level || refit_interval * level > old->level) continue;
+
+        st_tone_fit fit = {.count = 1, .tones = {old->tone}, .slowest = all->fit.slowest};
+        st_tone_fit_restore(fit, &search->sampling, search->rest, all->numbers);
+        improve(all, &fit, search->rest);
+        *old = (subtracted_tone){fit.tones[0], level};
+        has_changed = 1;
+    }
+    return has_changed ? find_next(all, next) : ST_OK;
+}
+
 /* Writes the fitted tones to search->found, except those that an earlier one stands for. Returns their number. */
 static int64_t list_fitted(const findings *all) {
     const st_known_tones *known = &all->known;
@@ -168,11 +200,13 @@ static int64_t list_fitted(const findings *all) {
 }
 
 /* Appends the peaks of the residual to search->found. Without a window, the sidelobes of one would pass for others. */
-static st_status list_unfitted(const findings *all, int64_t *count) {
-    const st_tone_search *search = all->search;
-    const st_status status = search->uses_hann ? ST_OK : st_windowed_run(&search->windowed, search->rest);
-    for (int64_t k = 1; k <= search->windowed.sums.last && status == ST_OK; k++)
-        *count += st_hann_peak(&search->windowed, &all->known, k, &search->found[*count]);
+static int list_unfitted(st_tone_search *search, const st_known_tones *known, int64_t *count) {
+    st_windowed *windowed = &search->windowed;
+    int status = windowed->amplitudes != NULL ? ST_CLI_OK : st_windowed_open(windowed, search->signal, search->context, ST_WINDOW_HANN);
+    if (status == ST_CLI_OK && !search->uses_hann)
+        status = st_exit_status(search->signal->command, st_windowed_run(windowed, search->rest));
+    for (int64_t k = 1; k <= windowed->sums.last && status == ST_CLI_OK; k++)
+        *count += st_hann_peak(windowed, known, k, &search->found[*count]);
     return status;
 }
 
@@ -193,7 +227,7 @@ static int by_amplitude(const void *a, const void *b) {
     return (first->cycles > second->cycles) - (first->cycles < second->cycles);
 }
 
-st_status st_tone_search_run(const st_tone_search *search, double *numbers, double least, st_progress *progress, int64_t *count) {
+int st_tone_search_run(st_tone_search *search, double *numbers, double least, st_progress *progress, int64_t *count) {
     findings all = {.search = search, .numbers = numbers, .known.least = least};
     all.fit.slowest = search->uses_hann ? ST_TONE_SLOWEST_STEADY : ST_TONE_SLOWEST;
     all.known.distance = search->uses_hann ? 1 : unresolved_distance;
@@ -213,14 +247,19 @@ st_status st_tone_search_run(const st_tone_search *search, double *numbers, doub
     const int64_t joint_count = list_fitted(&all);
 
     all.is_one_by_one = 1;
-    all.known.distance = 1;
-    while (status == ST_OK && can_fit(&all, &next) && list_fitted(&all) < search->k) status = fit_and_find_next(&all, &next, progress);
+    while (status == ST_OK && can_fit(&all, &next) && list_fitted(&all) < search->k) {
+        if (!search->uses_hann) status = refit_biased(&all, &next);
+        if (status == ST_OK && can_fit(&all, &next)) status = fit_and_find_next(&all, &next, progress);
+    }
+    if (status != ST_OK) return st_exit_status(search->signal->command, status);
+    if (st_cli_interrupted()) return ST_CLI_INTERRUPTED;
 
     *count = list_fitted(&all);
-    const int has_more = *count < search->k && next.seen.amplitude > 0 && search->windowed.amplitudes != NULL;
-    if (status == ST_OK && has_more) status = list_unfitted(&all, count);
+    all.known.distance = 1;
+    const int has_more = *count < search->k && next.seen.amplitude > 0;
+    const int exit_status = has_more ? list_unfitted(search, &all.known, count) : ST_CLI_OK;
     if (!search->uses_hann) limit_late_peaks(search->found, joint_count, *count);
     qsort(search->found, (size_t)*count, sizeof *search->found, by_amplitude);
     if (*count > search->k) *count = search->k;
-    return status;
+    return exit_status;
 }

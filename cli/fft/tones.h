@@ -10,12 +10,14 @@ enum { ST_TONES_LEAST_NUMBERS = 16 };
 
 /* Workspace for the search of the k strongest tones in one row. */
 typedef struct st_tone_search {
+    const st_signal *signal;
+    st_context *context;
     st_sample_times sampling;
     int64_t k;
     int uses_hann;
     st_periodogram periodogram; /* unless uses_hann */
     st_first_spectrum first;    /* unless uses_hann */
-    st_windowed windowed;       /* if uses_hann, or if more tones are wanted than can be fitted */
+    st_windowed windowed;       /* if uses_hann, or once more tones were wanted than could be fitted */
     double *rest, *scratch;
     st_peak *found;
 } st_tone_search;
@@ -29,8 +31,8 @@ void st_tone_search_close(st_tone_search *search);
 
 /*
  * Writes up to k tones with an amplitude above `least` to search->found, strongest first. The samples must be scaled to at most about 1,
- * and are overwritten. Advances progress once per fit. Can return ST_E_MEMORY.
+ * and are overwritten. Advances progress once per fit. Prints errors, and returns an exit status or ST_CLI_OK.
  */
-st_status st_tone_search_run(const st_tone_search *search, double *numbers, double least, st_progress *progress, int64_t *count);
+int st_tone_search_run(st_tone_search *search, double *numbers, double least, st_progress *progress, int64_t *count);
 
 #endif

@@ -94,6 +94,34 @@ def test_weak_steady_tones_between_strong_ones_are_no_flanks(tmp_path):
     np.testing.assert_allclose([np.sort(row[:, 0]) for row in peaks_of_rows(tmp_path, rows, 12)[0]], [cycles] * 10, atol=0.4)
 
 
+def draw_tones(draw, count, distance):
+    """The cycles of steady tones at least `distance` apart, and their sum with amplitudes that spread over 50 dB."""
+    cycles = np.sort(draw.uniform(5, 495 - distance * count, count)) + distance * np.arange(count)
+    return cycles, 10 ** draw.uniform(-2.5, 0, count) @ np.sin(TURN * (np.outer(cycles, TIME) + draw.random((count, 1))))
+
+
+@pytest.mark.parametrize("count", [30, 60])
+def test_sidelobes_do_not_displace_the_weakest_of_many_steady_tones(tmp_path, count):
+    draw = np.random.default_rng(19)
+    cycles, rows = zip(*(draw_tones(draw, count, 3) for _ in range(20)), strict=True)
+    np.testing.assert_allclose([np.sort(row[:, 0]) for row in peaks_of_rows(tmp_path, np.array(rows), count)[0]], cycles, atol=0.3)
+
+
+@pytest.mark.parametrize("distance", [0.4, 0.8])
+def test_sidelobes_of_an_unresolved_pair_among_many_tones_are_not_listed(tmp_path, distance):
+    draw = np.random.default_rng(20)
+    resolved = 20.3 + 37.37 * np.arange(12)
+    cycles, amplitudes = np.r_[resolved, resolved[9] + distance], np.r_[[1] * 9, 0.3, 0.01, 0.01, 0.15]
+    rows = amplitudes @ np.sin(TURN * (np.outer(cycles, TIME) + draw.random((20, 13, 1))))
+    found = np.array(peaks_of_rows(tmp_path, rows, 12)[0])
+    assert abs(found[..., :1] - cycles).min(-1).max() < 1
+
+
+def test_peaks_are_listed_after_unlisted_tones_have_used_up_the_fits(tmp_path):
+    rows = np.exp(-np.geomspace(3, 30, 10)[:, None] * TIME) + np.random.default_rng(21).normal(0, 1e-5, (10, 1000))
+    assert [len(row) for row in peaks_of_rows(tmp_path, rows, 20)[0]] == [20] * 10
+
+
 def test_a_struck_tone_does_not_hide_a_weak_neighbor_of_a_steady_one(tmp_path):
     steady = np.sin(TURN * 50.5 * TIME) + 0.002 * np.sin(TURN * 58.3 * TIME)
     found = peaks_of_rows(tmp_path, steady + 0.2 * np.exp(-10 * TIME) * np.sin(TURN * 400 * TIME), 3)[0][0]
