@@ -367,6 +367,8 @@ static size_t NAME(candidates)(const st_cpu_row *row, const st_cpu_selection *se
             *skipped = selection->lo;
             return hi - selection->lo;
         }
+        /* The search fails on clusters, which bounds from a sample hardly separate. Few narrow entries are faster to select from. */
+        if (!row->wide && row->length <= ST_SHORT_COLUMNS) return NAME(filter)(row, hi, 0, row->order.mask, block, layout->entries - block, entries);
     } else if (selection->by_value && selection->picks == 0 && hi - selection->lo > 1) {
         const size_t last = st_find_rank_by_bytes(row, hi - 1, history, entries, layout->bytes);
         const size_t held = last == SIZE_MAX ? 0 : NAME(filter)(row, hi, 0, st_cpu_key_at(row, last), block, layout->entries - block, entries);

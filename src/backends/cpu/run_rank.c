@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/cancellation.h"
+#include "base/code_size.h"
 #include "base/fast_paths.h"
 #include "base/pool.h"
 #include "cpu/sort/entry_sort.h"
@@ -260,16 +261,19 @@ static void rank_together(const struct job *job, int64_t first, int64_t end, str
         return;
     }
     const st_batch_kernels *batch = job->kernels->batch;
+    const int may_stop = !ST_SAVES_CODE && job->batching == ST_BATCH_SHORT && own.history != NULL && st_cpu_searches_ends(cols, job->room.hi);
     for (int64_t position = first; position < end;) {
         if (job->batching != ST_BATCH_SHORT && (position = rank_tied_rows(job, position, end, own)) == end) break;
         size_t rows = end - position < ST_BATCH_ROWS ? (size_t)(end - position) : ST_BATCH_ROWS;
         const size_t rest = rows % batch->lanes;
         const int is_idle = job->batching == ST_BATCH_SHORT && job->room.hi > ST_MAX_PLAYED_RANKS && rest > 0 && rest <= batch->lanes / 2;
         if (is_idle && rows > rest) rows -= rest;
-        const int is_batched = !is_idle || rows > rest;
+        const int has_stopped = may_stop && own.history->has_stopped_batches;
+        const int is_batched = !has_stopped && (!is_idle || rows > rest);
         const uint64_t pending = is_batched ? rank_batch(job, batch_kernel(job, own), position, rows, elements_of(job, position), cols, own) : UINT64_MAX >> (64 - rows);
-        if (pending != 0) rank_pending(job, position, pending, is_batched, own);
+        if (pending != 0) rank_pending(job, position, pending, is_batched || has_stopped, own);
         position += (int64_t)rows;
+        if (may_stop && (size_t)__builtin_popcountll(pending) > rows / 2 && is_batched) own.history->has_stopped_batches = 1;
     }
 }
 

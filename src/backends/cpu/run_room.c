@@ -49,6 +49,9 @@ enum { LEAST_FEW_ROWS = 4, LONG_FEW = 1 << 19, FEW_RANKS = 32 };
 /* Columns up to which vectors of more than 128 bits gain from batches, and from best blocks rather than a threshold. */
 enum { LONGEST_WIDE_BATCH = 16384, LONGEST_WITH_BLOCKS = 1024, FEW_LONG_ROWS = 48, CACHED_ROW_BYTES = 32768 };
 
+/* A narrow window of a longer row needs rows for this many batches. The first one is lost if the words of nearly equal values tie. */
+enum { NARROW_BATCHES = 16 };
+
 st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family, size_t lanes) {
     const size_t cols = (size_t)request->cols;
     const st_window window = st_window_of(request, cols);
@@ -58,7 +61,8 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
     if (family == ST_CPU_BITONIC) {
         /* Most of a longer row is better sorted by itself, which is nearly as fast, and much faster if it is in order or tied. */
         const int may_lose_rows = st_dtype_size(request->dtype) == 8 && !st_is_float(request->dtype); /* an outlier makes their words tie */
-        const int is_narrow = !ST_SAVES_CODE && !may_lose_rows && st_is_narrow_middle(cols, window.lo, window.hi);
+        const int has_many_rows = (size_t)request->rows >= NARROW_BATCHES * lanes;
+        const int is_narrow = !ST_SAVES_CODE && !may_lose_rows && has_many_rows && st_is_narrow_middle(cols, window.lo, window.hi);
         const size_t longest = window.hi <= ST_MAX_THRESHOLD_RANKS || is_narrow ? ST_SHORT_COLUMNS : ST_SHORT_COLUMNS / 2;
         return cols <= longest ? ST_BATCH_SHORT : ST_UNBATCHED;
     }
@@ -81,13 +85,15 @@ int st_cpu_suits_tournament(size_t length, st_window window) {
     return length <= ST_SHORT_COLUMNS && window.hi > 1 && window.hi <= ST_MAX_PLAYED_RANKS && window.hi <= length - window.lo;
 }
 
+int st_cpu_searches_ends(size_t cols, size_t hi) { return !ST_SAVES_CODE && cols > ST_SHORT_COLUMNS / 2 && hi > ST_MAX_THRESHOLD_RANKS; }
+
 /*
  * All of it is sorted, or, where few are wanted, the first part alone gives a bound that hardly any of the others pass. For a narrow window
  * in the middle of a longer row, it pays to search for the ends.
  */
 st_cpu_shape st_cpu_one_row(size_t cols, size_t hi) {
     enum { FEW = 3, PART = 128 };
-    if (!ST_SAVES_CODE && cols > ST_SHORT_COLUMNS / 2 && hi > ST_MAX_THRESHOLD_RANKS) return st_cpu_successor(cols);
+    if (st_cpu_searches_ends(cols, hi)) return st_cpu_successor(cols);
     return (st_cpu_shape){hi <= FEW ? ST_CPU_HEAP : ST_CPU_FILTER, hi <= FEW ? PART : ST_SHORT_COLUMNS, 1};
 }
 

@@ -36,6 +36,9 @@ int st_cpu_sorts_rows(const st_rank_request *request, st_cpu_family family);
 
 st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choice);
 
+/* Whether a row that ST_BATCH_SHORT leaves has its window's ends searched for, which is nearly as fast as the batch. */
+int st_cpu_searches_ends(size_t cols, size_t hi);
+
 /* How a row is ranked that is not ranked in a lane, where `hi` elements are kept. */
 st_cpu_shape st_cpu_one_row(size_t cols, size_t hi);
 

@@ -12,13 +12,13 @@ import pytest
 import spiraltorch as st
 from spiraltorch import _engine
 
-ROWS = 19  # whole batches, and a few rows that are ranked one by one
+ROWS = 259  # enough for batches with any vectors, and a few rows that are ranked one by one
 
 
 def kinds_of_rows(dtype: str, cols: int) -> Iterator[Any]:
     """Clusters make the batches and the search give up."""
     rng = np.random.default_rng(cols)
-    x = rng.normal(size=(ROWS, cols))
+    x = rng.normal(size=(ROWS if cols <= 1024 else 19, cols))
     jitter = x * (1e-9 if dtype == "f8" else 1e-5)
     scale = {"f": 1, "i": 1e6, "u": 20}[dtype[0]]
     for rows in (x, np.sort(x), x.round(), x * 0, (x * 5).round() / 5 + jitter, (x > 0) + jitter):
@@ -51,14 +51,48 @@ def test_rows_with_their_own_lengths(dtype: str) -> None:
             assert np.array_equal(found, np.argsort(row[:length], kind="stable")[(length - 10) // 2:][:10])
 
 
+@pytest.fixture
+def wide_vectors() -> None:
+    if "avx" not in _engine.trace(lambda: st.midk(np.arange(4096.0), 10, device="cpu"))["kernel"]:
+        pytest.skip("the portable kernels have neither method, and with 128-bit vectors the planner prefers radix for float64")
+
+
+@pytest.mark.usefixtures("wide_vectors")
 @pytest.mark.parametrize(("cols", "k", "path", "is_taken"), [
     (513, 10, "batch/short_rows", True), (1024, 341, "batch/short_rows", True), (1024, 342, "batch/short_rows", False),
     (1025, 341, "rank/two_ends", True), (1025, 342, "rank/two_ends", False), (4096, 10, "rank/two_ends", True),
     (8192, 10, "rank/two_ends", True), (8193, 10, "rank/two_ends", False)])
 def test_the_planner_reaches_both_methods(cols: int, k: int, path: str, is_taken: bool) -> None:
-    x = np.random.default_rng(0).normal(size=(64, cols))
-    if "batch/short_rows" not in paths_of(x[:, :32].copy(), 4):
-        pytest.skip("the portable kernels have neither method")
+    x = np.random.default_rng(0).normal(size=(ROWS, cols))
     paths = paths_of(x, k)
     # Up to 1,024 columns, the cost model may prefer either, depending on the width of the vectors.
     assert (path in paths or (cols <= 1024 and "rank/two_ends" in paths)) == is_taken
+
+
+@pytest.mark.usefixtures("wide_vectors")
+def test_few_rows_risk_no_batch() -> None:
+    paths = paths_of(np.random.default_rng(0).normal(size=(32, 513)), 171)
+    assert "rank/two_ends" in paths and "batch/short_rows" not in paths
+
+
+@pytest.mark.usefixtures("wide_vectors")
+@pytest.mark.parametrize(("clustered", "switched"), [(0, range(ROWS // 8)), (64, [ROWS])])
+def test_batches_stop_after_one_that_failed(clustered: int, switched: Any) -> None:
+    x = np.random.default_rng(0).normal(size=(ROWS, 513))
+    x[:clustered] = x[:clustered].round() + x[:clustered] * 1e-12
+    threads = st.get_num_threads()
+    try:
+        st.set_num_threads(1)  # each thread decides for itself
+        assert _engine.trace(lambda: st.midk(x, 10, device="cpu"))["switched_rows"] in switched
+    finally:
+        st.set_num_threads(threads)
+
+
+@pytest.mark.usefixtures("wide_vectors")
+@pytest.mark.parametrize("dtype", ["f8", "f4"])
+@pytest.mark.parametrize("filler", [np.nan, np.inf, -np.inf])
+def test_ends_are_found_near_values_that_are_not_finite(dtype: str, filler: float) -> None:
+    x = np.random.default_rng(0).normal(size=(20, 4096)).astype(dtype)
+    x[np.random.default_rng(1).random(x.shape) < 0.29] = filler
+    assert sum("rank/two_ends" in paths_of(row, 1365) for row in x) >= 10
+    assert np.array_equal(st.midk(x, 1365).indices, np.argsort(x, kind="stable")[:, 1365:2730])

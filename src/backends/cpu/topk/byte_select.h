@@ -154,6 +154,20 @@ INLINE size_t count_equal(size_t size, const char *keys, size_t count, uint64_t 
     return v_sum(size, equal);
 }
 
+/* Of some signed keys, returns the one that follows `key` in the direction of `toward`, which is also among them. */
+NOT_INLINE uint64_t adjacent_key(size_t size, const char *keys, size_t count, uint64_t key, uint64_t toward) {
+    /* With these bits flipped, the keys are unsigned and ascend in that direction. */
+    const uint64_t sign = sign_bit(size);
+    const uint64_t flip = (key ^ sign) < (toward ^ sign) ? sign : sign - 1;
+
+    uint64_t next = toward ^ flip;
+    for (size_t i = 0; i < count; i++) {
+        const uint64_t other = WITH_WIDE_SIZE(size, load_lane, keys + i * size) ^ flip;
+        if (other > (key ^ flip) && other < next) next = other;
+    }
+    return next ^ flip;
+}
+
 /* Maps a range of unsigned keys, widened on both sides in case the rank is just outside of it. */
 INLINE void map_keys(size_t size, uint64_t low, uint64_t high, byte_map *map) {
     enum {
@@ -173,8 +187,8 @@ INLINE void map_keys(size_t size, uint64_t low, uint64_t high, byte_map *map) {
 }
 
 /*
- * Sets the map to a range from a sample: two standard deviations on either side of the rank. Returns 0 for floats if that range is too
- * narrow, too wide or not finite.
+ * Sets the map to a range from a sample: two standard deviations on either side of the rank, or up to the last number before NaN or an
+ * infinity. Returns 0 for floats if that range is too narrow, too wide or not finite.
  */
 INLINE int guess_map(size_t size, const st_order *order, const char *row, size_t count, size_t rank, byte_map *map) {
     enum { TIED_PART = 3 }; /* a key counts as tied if over 1 / this of the sample has it */
@@ -213,8 +227,10 @@ INLINE int guess_map(size_t size, const st_order *order, const char *row, size_t
         return 1;
     }
 
-    const double first = number_of_key(size, order, keys.low);
-    const double last = number_of_key(size, order, keys.high);
+    double first = number_of_key(size, order, keys.low);
+    double last = number_of_key(size, order, keys.high);
+    if (!ST_SAVES_CODE && !isfinite(first)) first = number_of_key(size, order, adjacent_key(size, sample, drawn, keys.low, keys.high));
+    if (!ST_SAVES_CODE && !isfinite(last)) last = number_of_key(size, order, adjacent_key(size, sample, drawn, keys.high, keys.low));
     const double width = last - first;
     if (!(fabs(width) > MIN_RANGE_WIDTH && fabs(width) < MAX_RANGE_WIDTH)) return 0;
     map->center = first + width / 2;

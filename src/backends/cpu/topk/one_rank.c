@@ -2,6 +2,8 @@
 /* one_rank.c - the two searches for one rank, and the windows between two such ranks. */
 #include "cpu/topk/one_rank.h"
 
+#include <math.h>
+
 #include "base/cancellation.h"
 #include "base/code_size.h"
 #include "base/invariant.h"
@@ -139,13 +141,15 @@ static window_part part_at(const window_end ends[2], size_t from, size_t limit) 
 }
 
 int st_collect_window(const st_cpu_row *row, const st_cpu_selection *selection, st_row_history *history, void *entries) {
-    enum { MAX_LEFT = 128 }; /* comparing more with each other, twice, takes longer than the other methods */
+    /* Comparing more elements with each other, twice, takes longer than the other methods. Those are fastest for few narrow entries. */
+    enum { MAX_LEFT = 128 };
+    const size_t max_left = row->wide ? MAX_LEFT : st_min(MAX_LEFT, (size_t)(2 * sqrt((double)row->length)));
     const uint16_t has_missed = history != NULL && history->has_missed_bytes;
     window_end ends[2];
     for (int is_last = 0; is_last < 2; is_last++) {
         const size_t rank = is_last ? selection->hi - 1 : selection->lo;
         if (history != NULL) history->has_missed_bytes = has_missed; /* a row misses if either end does */
-        const size_t column = find_by_bytes(row, rank, MAX_LEFT, history, entries, selection->layout.bytes);
+        const size_t column = find_by_bytes(row, rank, max_left, history, entries, selection->layout.bytes);
         if (column == SIZE_MAX) return 0;
         ends[is_last] = end_at(row, column, is_last);
     }

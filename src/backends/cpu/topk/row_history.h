@@ -36,7 +36,9 @@ struct st_row_history {
     uint16_t has_repeated;     /* whether the row before the last had `key` too */
     uint16_t has_missed_bytes; /* for one_rank.c: whether the search by bytes did not suit the last row */
     uint16_t byte_pause;       /* rows to go before that search is tried again */
+
     st_batch_history batch;
+    int has_stopped_batches; /* whether a batch left most of its rows, so that the following ones are ranked one by one */
 
     /* For traces: the number of rows that switched, the highest st_switch_cause among them, and the first row with that cause. */
     int64_t switched_rows;
