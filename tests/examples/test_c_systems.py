@@ -34,7 +34,12 @@ def test_a_top_k_is_tuned_once_and_falls_back_to_the_cpu(tmp_path: Path) -> None
 
 
 def test_a_service_repairs_its_bad_rule(tmp_path: Path) -> None:
-    before, after, rule = lines_of("self_rewrite", cwd=tmp_path)
+    done = run("self_rewrite", cwd=tmp_path)
+    assert done.returncode == 0, done.stderr
+    (warning,) = done.stderr.splitlines()
+    assert warning.startswith("spiraltorch: warning: slow rule: ./heur.kdsl:1 makes calls at least 3 times as slow")
+
+    before, after, rule = done.stdout.splitlines()
     assert before.startswith("before: ") and after.startswith("after ") and "# learned" in rule
     (rules,) = tmp_path.glob("self_rewrite-*/heur.kdsl")
     assert rules.read_text(encoding="utf-8").splitlines() == ["soft(mk, bitonic, 8, topk)", rule]
