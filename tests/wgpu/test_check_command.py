@@ -154,7 +154,11 @@ def test_a_dropped_dispatch_is_named_with_a_command_that_reproduces_it(tmp_path)
     driver = faulty(tmp_path, fault="drop", kernel="sort_scan")
     report = check("--quick", "--only", "sort", env=driver, status=1)
     found = failures(report)
-    assert report["complete"] and list(found) == ["self-check", "sort/radix-wide/f32"] and len(report["cases"]) == 6
+    assert report["complete"] and len(report["cases"]) == 6
+    assert list(found) == ["self-check", "sort/bitonic-long/f32", "sort/radix-wide/f32"]
+    assert fallbacks(report) == ["sort/bitonic-long/f32"]  # lavapipe ends its loops early, and the retry uses the dropped kernel
+    assert any("a case that failed did not run its own kernel" in note for note in report["notes"])
+
     wrong = found["sort/radix-wide/f32"]
     text = run(*shlex.split(wrong["reproduce"])[1:], *PATIENT, env=driver, check=1).out
     assert text.startswith("## spiraltorch check wgpu:0: failed") and "expected index" in text and wrong["reproduce"] in text
