@@ -44,6 +44,7 @@ import samples_0_6
 import samples_0_7
 import samples_0_9
 import samples_0_10
+import samples_0_11
 import spiraltorch
 import text_jobs
 from library import LIBRARY, RECORDED, RELEASED, described, exported, options_of, restore, said
@@ -179,7 +180,7 @@ def pickled(thing):
 
 def record_objects(release, public):
     all_samples = samples_0_7.SAMPLES | samples_0_6.SAMPLES | samples_0_5.SAMPLES | samples_0_4.SAMPLES | samples_0_3.SAMPLES
-    all_samples |= samples_0_10.SAMPLES | samples_0_9.SAMPLES | samples.SAMPLES
+    all_samples |= samples_0_11.SAMPLES | samples_0_10.SAMPLES | samples_0_9.SAMPLES | samples.SAMPLES
     for cls, path in public.items():
         if hasattr(cls, "_fields"):
             all_samples.setdefault(path.partition(".")[2], (f"st.{path.partition('.')[2]}(*range({len(cls._fields)}))", "it"))
