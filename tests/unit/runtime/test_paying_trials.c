@@ -384,7 +384,12 @@ static void a_recommended_plan_is_adopted_by_the_readers_own_pairs(void **state)
     /* The model prefers the default, but the learned rule was measured. */
     start(NULL);
     assert_memory_equal(&here.plan.choice, &here.favorite, sizeof adopted);
-    for (int i = 0; i < 15; i++) call();
+
+    /* A trial that pays has its check in the second call. Any other waits for the budget, of which a call earns 1 us. */
+    call();
+    const double trial_ns = contest_in_state(here.learner, ST_CONTEST_ON)->contest.challengers[0].trial_ns;
+    while (here.calls * 1e3 < trial_ns) call();
+    assert_true(here.calls > 2);
     assert_int_equal(here.checks, 0);
 }
 
