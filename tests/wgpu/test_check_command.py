@@ -216,5 +216,5 @@ def test_whole_checks_pass(tmp_path, driver: str) -> None:
     variables = inexact(tmp_path) if driver == "inexact" else {**faulty(tmp_path, fault=driver), **settings}
     report = check(*(["wgpu"] if driver == "lavapipe" else ["--quick"]), env=variables, status=0)
     skipped = [case["name"] for case in report["cases"] if case["result"] == "skipped" and case["name"] not in fallbacks(report)]
-    need_subgroups = [f"topk/lanes-{family}{passes}/f32" for family in ("heap", "bitonic") for passes in ("", "-2pass")]
+    need_subgroups = ["topk/lanes-heap/f32", "topk/lanes-heap-2pass/f32"]  # no default plan picks the bitonic queue
     assert skipped == (need_subgroups if driver == "no_subgroups" else [])
