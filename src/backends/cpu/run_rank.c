@@ -480,10 +480,11 @@ static int rank_split_row(struct job *job, int64_t position, st_pool *pool) {
 static void settle_ways(struct job *job) {
     const int are_alike = job->buffers->lengths == NULL && job->buffers->row_list == NULL && job->groups == NULL;
     if (job->room.splits) return;
-    const st_batching batching = st_cpu_batching(job->request, job->shape.family, job->kernels->batch != NULL ? job->kernels->batch->lanes : 1);
-    if (are_alike && job->request->col_stride == 1) job->batching = batching;
+    const size_t lanes = job->kernels->batch != NULL ? job->kernels->batch->lanes : 1;
+    if (are_alike && job->request->col_stride == 1) job->batching = st_cpu_batching(job->request, job->shape.family, lanes);
     /* For rows that cannot share a register, or are handed back: a network is no way to rank one. */
-    if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) job->shape = st_cpu_one_row((size_t)job->request->cols, job->room.hi);
+    if (st_cpu_takes_one_row_shape(job->request, job->shape.family, lanes))
+        job->shape = st_cpu_one_row((size_t)job->request->cols, job->room.hi);
 }
 
 /* Batches are whole, unless a worker's share is less. */

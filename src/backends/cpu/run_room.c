@@ -52,7 +52,7 @@ enum { LONGEST_WIDE_BATCH = 16384, LONGEST_WITH_BLOCKS = 1024, FEW_LONG_ROWS = 4
 /* A narrow window of a longer row needs rows for this many batches. The first one is lost if the words of nearly equal values tie. */
 enum { NARROW_BATCHES = 16 };
 
-st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family, size_t lanes) {
+static st_batching batching_of(const st_rank_request *request, st_cpu_family family, size_t lanes, int has_many_rows) {
     const size_t cols = (size_t)request->cols;
     const st_window window = st_window_of(request, cols);
     if (window.lo == window.hi) return ST_UNBATCHED;
@@ -61,7 +61,6 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
     if (family == ST_CPU_BITONIC) {
         /* Most of a longer row is better sorted by itself, which is nearly as fast, and much faster if it is in order or tied. */
         const int may_lose_rows = st_dtype_size(request->dtype) == 8 && !st_is_float(request->dtype); /* an outlier makes their words tie */
-        const int has_many_rows = (size_t)request->rows >= NARROW_BATCHES * lanes;
         const int is_narrow = !ST_SAVES_CODE && !may_lose_rows && has_many_rows && st_is_narrow_middle(cols, window.lo, window.hi);
         const size_t longest = window.hi <= ST_MAX_THRESHOLD_RANKS || is_narrow ? ST_SHORT_COLUMNS : ST_SHORT_COLUMNS / 2;
         return cols <= longest ? ST_BATCH_SHORT : ST_UNBATCHED;
@@ -79,6 +78,14 @@ st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family
     if (has_few_winners && st_dtype_size(request->dtype) >= 4 && st_best_blocks_take(cols, window.hi)) return ST_BATCH_BLOCKS;
     const size_t most = st_min(st_min(cols / 2, ST_MAX_THRESHOLD_RANKS), st_max(FEW_RANKS, LONG_FEW / cols));
     return window.hi <= most ? ST_BATCH_THRESHOLD : ST_UNBATCHED;
+}
+
+st_batching st_cpu_batching(const st_rank_request *request, st_cpu_family family, size_t lanes) {
+    return batching_of(request, family, lanes, request->rows >= (int64_t)(NARROW_BATCHES * lanes));
+}
+
+int st_cpu_takes_one_row_shape(const st_rank_request *request, st_cpu_family family, size_t lanes) {
+    return family == ST_CPU_BITONIC && batching_of(request, family, lanes, 1) != ST_UNBATCHED;
 }
 
 int st_cpu_suits_tournament(size_t length, st_window window) {
@@ -142,7 +149,7 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
     room.scratch_bytes = st_max(round_up(st_cpu_select_bytes(&shape, room.wide, room.piece, room.piece_hi), 64), sort_bytes);
     /* The workspace serves any instruction set. The narrowest vectors batch all rows that the others do, and longer ones. */
     const st_batching batching = st_cpu_batching(request, shape.family, ST_MIN_LANES);
-    if (batching == ST_BATCH_SHORT || batching == ST_BATCH_TINY) {
+    if (st_cpu_takes_one_row_shape(request, shape.family, ST_MIN_LANES)) {
         const st_cpu_shape one_row = st_cpu_one_row(cols, room.hi);
         room.scratch_bytes = st_max(room.scratch_bytes, round_up(st_cpu_select_bytes(&one_row, room.wide, cols, room.hi), 64));
     }

@@ -39,6 +39,9 @@ st_cpu_room st_cpu_room_of(const st_rank_request *request, const st_choice *choi
 /* Whether a row that ST_BATCH_SHORT leaves has its window's ends searched for, which is nearly as fast as the batch. */
 int st_cpu_searches_ends(size_t cols, size_t hi);
 
+/* Whether st_cpu_one_row replaces the family. The number of rows does not count, as a plan for many may run on a few at a time. */
+int st_cpu_takes_one_row_shape(const st_rank_request *request, st_cpu_family family, size_t lanes);
+
 /* How a row is ranked that is not ranked in a lane, where `hi` elements are kept. */
 st_cpu_shape st_cpu_one_row(size_t cols, size_t hi);
 

@@ -76,6 +76,15 @@ def test_few_rows_risk_no_batch() -> None:
 
 
 @pytest.mark.usefixtures("wide_vectors")
+@pytest.mark.parametrize("rows", [2, 18])
+def test_a_plan_for_batches_may_get_few_rows_at_a_time(rows: int) -> None:
+    """The gaps in the slice divide the call into many, which share one plan."""
+    x = np.random.default_rng(0).normal(size=(1024 // rows, rows + 1, 513))[:, :rows]
+    assert {"rank/two_ends", "batch/short_rows"} & set(paths_of(x, 10))
+    assert np.array_equal(st.midk(x, 10).indices, np.argsort(x, kind="stable")[..., 251:261])
+
+
+@pytest.mark.usefixtures("wide_vectors")
 @pytest.mark.parametrize(("clustered", "switched"), [(0, range(ROWS // 8)), (64, [ROWS])])
 def test_batches_stop_after_one_that_failed(clustered: int, switched: Any) -> None:
     x = np.random.default_rng(0).normal(size=(ROWS, 513))
