@@ -175,6 +175,13 @@ def test_other_names_stay():
     assert st.embed([(layer, st.Tensor)], **QUICK).names == [layer, st.Tensor]
 
 
+@pytest.mark.filterwarnings("error")
+def test_numpy_scalars_stay_even_if_they_support_dlpack():
+    scalar = type("Scalar", (numpy.float64,), {"__dlpack__": None})  # as in NumPy 2.6
+    names = st.embed([(scalar(1), "root"), ((scalar(2), "x"), "root")], **QUICK).names
+    assert type(names[0]) is type(names[2][0]) is scalar
+
+
 def test_an_embedding_that_holds_tensors_as_names_still_finds_them(places):
     """As in a pickle of an earlier release."""
     names = [st.tensor(float(number)) for number in range(len(places))]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import array
 import os
+import sys
 
 from .. import _engine
 from .._core.errors import ArgumentWarning, warn_caller
@@ -27,8 +28,10 @@ def _is_missing(name: object) -> bool:
 
 
 def _is_array(name: object) -> bool:
-    """Return whether a name is an array or a tensor of any library. NumPy's scalars are not."""
-    return hasattr(name, "__dlpack__") and not isinstance(name, type)
+    """Return whether a name is an array or a tensor of any library. NumPy's scalars are not, although newer ones support DLPack."""
+    if not hasattr(name, "__dlpack__") or isinstance(name, type):
+        return False
+    return not isinstance(name, getattr(sys.modules.get("numpy"), "generic", ()))
 
 
 def _holds_array(name: object) -> bool:
