@@ -138,8 +138,9 @@ typedef struct st_agent_info {
     double pace;          /* optimizer updates per second; 0 if it is paused, or for the first 32 steps */
     double scale;         /* the current factor for local changes; see sharing.share */
     /*
-     * 1 if this agent or a present or former neighbor has stopped training, while another went on for 16 of its usual steps. Unless their
-     * data is IID, the model then forgets the data of the one that stopped. A pause counts until it ends, so read this after settling.
+     * 1 if this agent or a present or former neighbor has stopped training, while the others went on for 16 of its usual steps. It takes
+     * longer if those are slower, if only some of them go on, or if exchanges are rarer than steps. Unless their data is IID, the model
+     * then forgets the data of the one that stopped. A pause counts until it ends, so read this after settling.
      * A neighbor's training shows in the changes of its pace, which needs version 2, 33 steps, and a real clock for st_agent_begin_step.
      */
     int32_t has_uneven_finish;

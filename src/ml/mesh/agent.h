@@ -67,6 +67,7 @@ typedef struct st_load_report {
 typedef struct st_activity {
     double last;     /* 0: never */
     double interval; /* the usual number of ticks between two signs of its training; 0: unknown */
+    double gaps;     /* the exponentially weighted count of the gaps whose mean that is */
 } st_activity;
 
 typedef struct st_pace {

@@ -15,8 +15,8 @@
  *
  * Scaling cannot compensate for an agent that has stopped: the others pull the model toward their own data. That is noticed without a
  * clock, because an agent's clock may stand still while it settles. Time is counted in ticks instead, and a tick is any sign of training: a
- * local update, a change in a neighbor's pace, or a renewed report. An agent has stopped early if many more ticks than usual have passed
- * since its last sign. If all stop together, so do the ticks.
+ * local update, a change in a neighbor's pace, or a renewed report. An agent has stopped early if the others have added many more ticks
+ * than usual since its last sign. If all stop together, so do the ticks.
  */
 #include "mesh/agent.h"
 
@@ -31,16 +31,19 @@ enum { STEPS_FOR_GAPS = 4, STEPS_FOR_PACE = 32 };
 
 static void note_training(st_pace *pace, st_activity *activity) {
     pace->ticks++;
-    const double gap = pace->ticks - activity->last;
-    if (activity->interval > 0)
-        activity->interval = DECAY * activity->interval + (1 - DECAY) * fmin(gap, LONGEST_GAP * activity->interval);
-    else if (activity->last > 0)
-        activity->interval = gap;
+    if (activity->last > 0) {
+        double gap = pace->ticks - activity->last;
+        if (activity->interval > 0) gap = fmin(gap, LONGEST_GAP * activity->interval);
+        activity->gaps = DECAY * activity->gaps + 1;
+        activity->interval += (gap - activity->interval) / activity->gaps;
+    }
     activity->last = pace->ticks;
 }
 
 static int has_stopped(const st_pace *pace, const st_activity *activity) {
-    return activity->interval > 0 && pace->ticks - activity->last > MAX_MISSED * activity->interval;
+    /* One tick of each interval was the agent's own, and no longer comes. If the others are slower, count their steps. */
+    const double usual_ticks_of_others = fmax(activity->interval - 1, 1);
+    return activity->interval > 0 && pace->ticks - activity->last > MAX_MISSED * usual_ticks_of_others;
 }
 
 int st_pace_has_uneven_finish(const st_agent *agent) {

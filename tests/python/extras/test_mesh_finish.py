@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 import numpy
 import pytest
 from doc_examples import python_blocks
-from patience import until
+from patience import HANG_SECONDS, until
 from project_paths import ROOT
 
 from spiraltorch.mesh import UnevenFinishWarning
@@ -21,9 +21,10 @@ ANY = "tcp://127.0.0.1:*"
 
 @pytest.fixture
 def clock(monkeypatch):
-    """Simulated time, so that no pace depends on the machine's load."""
+    """Simulated time, so that no pace depends on the machine's load. Nor does a settled agent leave before a stalled neighbor knows."""
     simulated = types.SimpleNamespace(now=0.0)
     monkeypatch.setattr("spiraltorch.mesh.agent._clock", lambda: simulated.now)
+    monkeypatch.setattr("spiraltorch.mesh.agent._FAREWELL", HANG_SECONDS)
     return simulated
 
 
@@ -32,7 +33,10 @@ def exchanges(agents):
 
 
 def exchange_on_all_links(agents, links):
-    """Step without training until each link has completed another exchange."""
+    """Step without training until both ends of each link have heard the other's present pace.
+
+    That takes two exchanges, because the first may have been under way already.
+    """
     before = exchanges(agents)
     before += [0] * (2 * links - len(before))
 
@@ -40,7 +44,7 @@ def exchange_on_all_links(agents, links):
         for agent in agents:
             agent.step(updates=0)
         after = exchanges(agents)
-        return len(after) == len(before) and all(new > old for new, old in zip(after, before, strict=True))
+        return len(after) == len(before) and all(new >= old + 2 for new, old in zip(after, before, strict=True))
 
     for _ in until(is_done):
         pass

@@ -329,6 +329,37 @@ static void test_an_uneven_finish_is_noticed_directly_and_through_relays(void **
     }
 }
 
+static void test_both_of_two_agents_notice_16_or_so_missed_steps(void **state) {
+    (void)state;
+    for (int early = 0; early < 2; early++) {
+        const int periods[2] = {early != 0, early != 1};
+        reset(0, 2);
+        for (int i = 0; i < 2; i++) start(i, (st_sharing_options){.share = 0});
+        train_at_both_ends(60, (int[]){1, 1}, 0.001);
+        train_at_both_ends(12, periods, 0.001);
+        assert_int_equal(count_uneven(), 0);
+
+        train_at_both_ends(8, periods, 0.001);
+        settle();
+        assert_int_equal(count_uneven(), 2);
+    }
+}
+
+/* A pace is first sent at step 33. Site 0 trains on while site 1 pauses near that step, which must not set its usual interval. */
+static void test_an_early_delay_does_not_hide_an_uneven_finish(void **state) {
+    (void)state;
+    for (int delayed_at = 30; delayed_at < 38; delayed_at++) {
+        reset(0, 2);
+        for (int i = 0; i < 2; i++) start(i, (st_sharing_options){.share = 0});
+        train_at_both_ends(delayed_at, (int[]){1, 1}, 0.001);
+        train_at_both_ends(10, (int[]){1, 0}, 0.001);
+        train_at_both_ends(60 - delayed_at, (int[]){1, 1}, 0.001);
+        train_at_both_ends(40, (int[]){1, 0}, 0.001);
+        settle();
+        assert_int_equal(count_uneven(), 2);
+    }
+}
+
 static void test_a_common_end_is_even_at_any_pace_and_after_a_pause(void **state) {
     (void)state;
     for (int variant = 0; variant < 12; variant++) {
@@ -482,6 +513,8 @@ int main(void) {
         cmocka_unit_test(test_shares_set_the_weights_of_sites),
         cmocka_unit_test(test_a_paused_agent_stops_slowing_the_others),
         cmocka_unit_test(test_an_uneven_finish_is_noticed_directly_and_through_relays),
+        cmocka_unit_test(test_both_of_two_agents_notice_16_or_so_missed_steps),
+        cmocka_unit_test(test_an_early_delay_does_not_hide_an_uneven_finish),
         cmocka_unit_test(test_a_common_end_is_even_at_any_pace_and_after_a_pause),
         cmocka_unit_test(test_a_neighbour_that_left_early_is_an_uneven_finish),
         cmocka_unit_test(test_a_restarted_agent_adopts_a_trained_model),
