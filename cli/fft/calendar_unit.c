@@ -26,3 +26,16 @@ const st_calendar_unit *st_calendar_unit_of_transform(const st_signal *signal, i
     const double step = 1 / st_signal_rate(signal);
     return unit_for(signal, 2 * step, step * (double)length);
 }
+
+/* --range is in Hz, as printed frequencies are in a pipe. A range that makes no sense in Hz was read from the axis. */
+void st_calendar_convert_range(const st_signal *signal, const st_calendar_unit *unit, st_plot_range *range) {
+    const double highest = isfinite(range->high) ? range->high : range->low;
+    if (highest == 0) return;
+    const double nyquist = signal->rate / 2, bin = signal->rate * unit->seconds / st_sample_times_of(signal).span;
+    const int fits_the_axis = range->high - range->low >= 2 * bin;
+    if (highest > 2 * nyquist && fits_the_axis) return;
+
+    range->low *= unit->seconds;
+    range->high *= unit->seconds;
+    st_signal_note(signal, "--range %s was read in Hz; the plot shows cycles per %s", range->text, unit->name);
+}

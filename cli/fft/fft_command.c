@@ -176,7 +176,7 @@ static int draw_plots(const fft_args *want, const st_signal *signal, st_context 
     const int follows_peaks = want->has_peaks || (want->picture && !want->density);
     plot.calendar =
         follows_peaks ? st_calendar_unit_of_peaks(signal, peaks) : st_calendar_unit_of_transform(signal, density_segment(want, signal));
-    if (plot.calendar != NULL) st_signal_convert_range(signal, plot.calendar, &range);
+    if (plot.calendar != NULL) st_calendar_convert_range(signal, plot.calendar, &range);
 
     plot.path = want->picture;
     plot.segment = density_segment(want, signal);

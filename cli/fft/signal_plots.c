@@ -40,19 +40,6 @@ typedef struct converted_plot {
     st_signal signal;
 } converted_plot;
 
-/* --range is in Hz, as printed frequencies are in a pipe. A range that makes no sense in Hz was read from the axis. */
-void st_signal_convert_range(const st_signal *signal, const st_calendar_unit *unit, st_plot_range *range) {
-    const double highest = isfinite(range->high) ? range->high : range->low;
-    if (highest == 0) return;
-    const double nyquist = signal->rate / 2, bin = signal->rate * unit->seconds / st_sample_times_of(signal).span;
-    const int fits_the_axis = range->high - range->low >= 2 * bin;
-    if (highest > 2 * nyquist && fits_the_axis) return;
-
-    range->low *= unit->seconds;
-    range->high *= unit->seconds;
-    st_signal_note(signal, "--range %s was read in Hz; the plot shows cycles per %s", range->text, unit->name);
-}
-
 static const st_signal_plot *convert(const st_signal_plot *plot, converted_plot *to) {
     const st_calendar_unit *unit = plot->calendar;
     if (unit == NULL) return plot;

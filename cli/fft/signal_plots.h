@@ -19,9 +19,6 @@ typedef struct st_signal_plot {
 /* Checks that plots are supported and path is writable. */
 int st_signal_picture_check(const char *command, const char *path);
 
-/* Converts --range to cycles per `unit`, with a note if it was in Hz. */
-void st_signal_convert_range(const st_signal *signal, const st_calendar_unit *unit, st_plot_range *range);
-
 /* Plots amplitudes in decibels, or the result of st_signal_density if that is given. Labels the peaks that are not noise. */
 int st_signal_draw_spectrum(const st_signal_plot *plot, const st_peaks *peaks, const st_signal *density);
 
