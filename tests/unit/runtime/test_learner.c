@@ -235,7 +235,7 @@ static void requests_in_turns(void **state) {
     machine here[KINDS];
     memset(here, 0, sizeof here);
     for (int i = 0; i < KINDS; i++) {
-        plans[i] = plan_of(context, 3000 << i);
+        plans[i] = plan_of(context, 1500 << i); /* a first trial is budgeted by the real model, so it must be near the made-up time */
         here[i] = (machine){.plan = &plans[i], .slow_ns = 1.2e5};
     }
     for (int i = 0; i < 40000; i++) {

@@ -138,13 +138,15 @@ static void a_slow_soft_rule_never_warns(void **state) {
     assert_int_equal(warning_count, 0);
 
     /* Nor does it beside a hard statement that costs a little, to which the explanation attributes the whole factor. */
-    for (int64_t k = 1; k <= 65536; k *= 2) {
-        open_context("u2: 1");
-        if (estimate_of(65536, k) >= 4) continue;
-        open_context("u2: 1; soft(mk, bitonic, 9, 1)");
-        is_blamed |= estimate_of(65536, k) >= 4;
-        plan_of(65536, k, "cpu");
-        assert_int_equal(warning_count, 0);
+    for (int64_t cols = 4096; cols <= 1 << 20; cols *= 4) { /* where that happens depends on the instruction set */
+        for (int64_t k = 1; k <= cols; k *= 2) {
+            open_context("u2: 1");
+            if (estimate_of(cols, k) >= 4) continue;
+            open_context("u2: 1; soft(mk, bitonic, 9, 1)");
+            is_blamed |= estimate_of(cols, k) >= 4;
+            plan_of(cols, k, "cpu");
+            assert_int_equal(warning_count, 0);
+        }
     }
     assert_true(is_blamed);
 }
