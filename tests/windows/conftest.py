@@ -21,6 +21,7 @@ class Windows:
     def __init__(self, folder):
         self.folder, self.path = folder, "C:\\tests\\" + folder.name if WINE else str(folder)
         self.env = {**os.environ, "SPIRALTORCH_HOME": self.path + "\\state"}
+        self.env.pop("PYTHONPATH", None)  # CTest names the Linux build's package, which would hide an installed wheel
         self.program = "Z:" + str(EXE).replace("/", "\\") if WINE else str(EXE)
 
     def start(self, *words, program=EXE, **options):
