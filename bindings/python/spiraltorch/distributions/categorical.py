@@ -13,7 +13,7 @@ from .._tensor.tensor import Tensor
 from . import constraints
 from .continuous import open_uniform
 from .distribution import Constraints, Distribution, Validate
-from .parameters import Operand, Shape, known_parameter, lazy_property, probs_to_logits
+from .parameters import Operand, Shape, _known_parameter, lazy_property, probs_to_logits
 
 __all__ = ["Categorical", "Multinomial", "OneHotCategorical", "OneHotCategoricalStraightThrough", "RelaxedOneHotCategorical"]
 
@@ -78,7 +78,7 @@ class _Classes(Distribution):
     @property
     def param_shape(self) -> Shape:
         """The shape of ``probs``."""
-        return known_parameter(self).shape
+        return _known_parameter(self).shape
 
     @property
     def _num_events(self) -> int:
@@ -130,7 +130,7 @@ class Categorical(_Classes):
         return self._st_log_prob_of_classes(value)
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._st_enumerated(arange(self._num_events, device=known_parameter(self).device), expand)
+        return self._st_enumerated(arange(self._num_events, device=_known_parameter(self).device), expand)
 
     def entropy(self) -> Tensor:
         return self._st_entropy_of_classes()
@@ -163,7 +163,7 @@ class OneHotCategorical(_Classes):
         return self._st_log_prob_of_classes(self._st_checked(value).argmax(-1))
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._st_enumerated(eye(self._num_events).to(known_parameter(self)), expand)
+        return self._st_enumerated(eye(self._num_events).to(_known_parameter(self)), expand)
 
     def entropy(self) -> Tensor:
         return self._st_entropy_of_classes()
@@ -211,7 +211,7 @@ class RelaxedOneHotCategorical(_Classes):
 
     def __init__(self, temperature: Operand, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         super().__init__(probs, logits, validate_args)
-        self.temperature = temperature if isinstance(temperature, Tensor) else known_parameter(self).new_tensor(temperature)
+        self.temperature = temperature if isinstance(temperature, Tensor) else _known_parameter(self).new_tensor(temperature)
 
     def rsample(self, sample_shape: Shape = ()) -> Tensor:
         noise = -(-open_uniform(self._extended_shape(sample_shape), self.logits).log()).log()

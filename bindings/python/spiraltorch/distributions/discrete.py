@@ -10,7 +10,7 @@ from .._tensor.tensor import Tensor
 from . import constraints
 from .continuous import Gamma, open_uniform
 from .distribution import Constraints, Distribution, Validate
-from .parameters import Operand, Shape, draw, inside_unit_interval, known_parameter, lazy_property, probs_to_logits, softplus
+from .parameters import Operand, Shape, draw, _inside_unit_interval, _known_parameter, lazy_property, probs_to_logits, softplus
 
 __all__ = ["Bernoulli", "Binomial", "Geometric", "NegativeBinomial", "Poisson", "RelaxedBernoulli"]
 
@@ -81,7 +81,7 @@ class Bernoulli(_Trials):
         return self._log_sequence(value, 1 - value)
 
     def enumerate_support(self, expand: bool = True) -> Tensor:
-        return self._st_enumerated(known_parameter(self).new_tensor([0, 1]), expand)
+        return self._st_enumerated(_known_parameter(self).new_tensor([0, 1]), expand)
 
     def entropy(self) -> Tensor:
         return -self._log_sequence(self.probs, 1 - self.probs)
@@ -96,7 +96,7 @@ class Binomial(_Trials):
 
     def __init__(self, total_count: Operand = 1, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         self._set_trials(probs, logits, validate_args, total_count=total_count)
-        self.total_count = self.total_count.to(known_parameter(self).dtype)
+        self.total_count = self.total_count.to(_known_parameter(self).dtype)
 
     @property
     def support(self) -> constraints.Constraint:
@@ -126,7 +126,7 @@ class Binomial(_Trials):
     def enumerate_support(self, expand: bool = True) -> Tensor:
         if self.total_count.min() != self.total_count.max():
             raise NotImplementedError("total_count: must be the same throughout the batch to enumerate the support")
-        return self._st_enumerated(arange(int(self.total_count.max()) + 1).to(known_parameter(self)), expand)
+        return self._st_enumerated(arange(int(self.total_count.max()) + 1).to(_known_parameter(self)), expand)
 
     def entropy(self) -> Tensor:
         log_probs = self.log_prob(self.enumerate_support(False))
@@ -168,7 +168,7 @@ class Geometric(_Trials):
         return (open_uniform(self._extended_shape(sample_shape), self.probs).log() / (-self.probs.data).log1p()).floor()
 
     def log_prob(self, value: Tensor) -> Tensor:
-        return self._log_sequence(known_parameter(self).new_ones(()), self._st_checked(value))
+        return self._log_sequence(_known_parameter(self).new_ones(()), self._st_checked(value))
 
     def entropy(self) -> Tensor:
         return -self._log_sequence(self.probs, 1 - self.probs) / self.probs
@@ -183,7 +183,7 @@ class NegativeBinomial(_Trials):
 
     def __init__(self, total_count: Operand, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         self._set_trials(probs, logits, validate_args, total_count=total_count)
-        self.total_count = self.total_count.to(known_parameter(self).dtype)
+        self.total_count = self.total_count.to(_known_parameter(self).dtype)
 
     @property
     def mean(self) -> Tensor:
@@ -244,13 +244,13 @@ class RelaxedBernoulli(_Trials):
 
     def __init__(self, temperature: Operand, probs: _Optional = None, logits: _Optional = None, validate_args: Validate = None) -> None:
         super().__init__(probs, logits, validate_args)
-        self.temperature = temperature if isinstance(temperature, Tensor) else known_parameter(self).new_tensor(temperature)
+        self.temperature = temperature if isinstance(temperature, Tensor) else _known_parameter(self).new_tensor(temperature)
 
     def rsample(self, sample_shape: Shape = ()) -> Tensor:
         noise = open_uniform(self._extended_shape(sample_shape), self.logits).logit()
-        return inside_unit_interval(((self.logits + noise) / self.temperature).sigmoid())
+        return _inside_unit_interval(((self.logits + noise) / self.temperature).sigmoid())
 
     def log_prob(self, value: Tensor) -> Tensor:
-        value = inside_unit_interval(self._st_checked(value))
+        value = _inside_unit_interval(self._st_checked(value))
         noise = self.temperature * value.logit() - self.logits
         return self.temperature.log() - softplus(noise) - softplus(-noise) - value.log() - (-value).log1p()

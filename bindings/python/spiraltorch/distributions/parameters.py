@@ -29,7 +29,7 @@ def lazy_property(wrapped: typing.Callable[[typing.Any], _Result]) -> functools.
     return functools.cached_property(enable_grad()(wrapped))
 
 
-def known_parameter(distribution: typing.Any) -> Tensor:
+def _known_parameter(distribution: typing.Any) -> Tensor:
     """Return ``probs`` or ``logits`` for their shape, dtype and device, without deriving the one that the program has not used yet."""
     return typing.cast(Tensor, distribution.probs if "probs" in vars(distribution) else distribution.logits)
 
@@ -52,7 +52,7 @@ def clamp_probs(probs: Tensor) -> Tensor:
     return probs.clamp(eps, 1 - eps)
 
 
-def inside_unit_interval(y: Tensor) -> Tensor:
+def _inside_unit_interval(y: Tensor) -> Tensor:
     """Move numbers away from 0 and 1. Unlike ``clamp_probs``, this keeps small ones, down to the dtype's smallest normal number."""
     limits = dtypes.finfo(y.dtype)
     return y.clamp(limits.tiny, 1 - limits.eps)

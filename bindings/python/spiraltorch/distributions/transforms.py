@@ -9,7 +9,7 @@ from .._core.dtypes import finfo
 from .._tensor.functions import broadcast_shapes, cat
 from .._tensor.tensor import Tensor
 from . import constraints
-from .parameters import Operand, Shape, _sum_rightmost, broadcast_all, inside_unit_interval, softplus
+from .parameters import Operand, Shape, _sum_rightmost, broadcast_all, _inside_unit_interval, softplus
 
 __all__ = [
     "AbsTransform", "AffineTransform", "ComposeTransform", "ExpTransform", "IndependentTransform", "LowerCholeskyTransform",
@@ -260,10 +260,10 @@ class SigmoidTransform(Transform):
     bijective, sign, codomain = True, 1, constraints.unit_interval
 
     def _call(self, x: Tensor) -> Tensor:
-        return inside_unit_interval(x.sigmoid())
+        return _inside_unit_interval(x.sigmoid())
 
     def _inverse(self, y: Tensor) -> Tensor:
-        return inside_unit_interval(y).logit()
+        return _inside_unit_interval(y).logit()
 
     def log_abs_det_jacobian(self, x: Tensor, y: Tensor) -> Tensor:
         return -softplus(x) - softplus(-x)
@@ -333,7 +333,7 @@ class StickBreakingTransform(Transform):
         return x.new_ones(x.shape[-1]).cumsum(0).flip(0).log()
 
     def _call(self, x: Tensor) -> Tensor:
-        shares, one = inside_unit_interval((x - self._offsets(x)).sigmoid()), x.new_ones((*x.shape[:-1], 1))
+        shares, one = _inside_unit_interval((x - self._offsets(x)).sigmoid()), x.new_ones((*x.shape[:-1], 1))
         return cat([shares, one], -1) * cat([one, (1 - shares).cumprod(-1)], -1)
 
     def _inverse(self, y: Tensor) -> Tensor:
