@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/*
+ * gradient_callbacks.h - user code in the backward pass (autograd.h), on tapes with the `held` option.
+ *
+ * Unlike st_apply, these callbacks exchange values instead of arrays. They may run operations, and further backward passes, on the same
+ * tape. `records` tells whether the pass is itself recorded, for higher-order gradients; the tape is recording exactly then. A callback
+ * borrows the values that it is given, and gives up one reference to each that it returns. It reports failure through st_apply_message,
+ * which ends the pass with that status.
+ */
+#ifndef SPIRALTORCH_GRADIENT_CALLBACKS_H
+#define SPIRALTORCH_GRADIENT_CALLBACKS_H
+
+#include <stdint.h>
+
+#include "autograd.h"
+#include "export.h"
+#include "status.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The backward pass of a computation with any number of inputs and outputs, which the caller runs without recording. */
+typedef struct st_callback {
+    uint32_t struct_size;
+    void *user;
+    /*
+     * output_gradients has the gradient of each output, or NULL if it got none. Sets input_gradients[i], which starts as NULL, where
+     * needed[i] is 1. A gradient has the dtype of its input, and its shape or one that the input broadcasts to.
+     */
+    st_status (*backward)(void *user, st_value *node, int32_t records, st_value *const *output_gradients, const uint8_t *needed,
+                          st_value **input_gradients);
+    void (*release)(void *user); /* called once when the node is freed, or if it cannot be created; may be NULL */
+} st_callback;
+
+/*
+ * st_value_callback records a node, which is a value without elements. Inputs may be NULL, except for one. st_value_callback_output
+ * returns a view of `result` whose gradient goes to output `number` of the node. Both store their errors on the tape.
+ */
+ST_API st_value *st_value_callback(const st_callback *callback, int32_t input_count, st_value *const *inputs, int32_t output_count);
+ST_API st_value *st_value_callback_output(st_value *node, int32_t number, st_value *result);
+
+/*
+ * For gradient checkpointing: differentiates a scalar through only those values that are newer than `start`. Calls visit for each source,
+ * which is an older value that they read and that requires a gradient. `gradient` is NULL if the source got none. No stored gradient
+ * changes, and the hooks of sources do not run. If `propagates` is 0, it only lists the sources. Otherwise as st_value_differentiate.
+ */
+ST_API st_status st_value_differentiate_since(st_value *value, const st_value *start, int32_t propagates,
+                                              st_status (*visit)(void *user, st_value *source, st_value *gradient), void *user);
+
+/*
+ * Whether st_value_differentiate_since has listed sources through this value, with `propagates` 0. Once a callback node stands for that
+ * part of the graph, gradients bypass the value. Returns 0 for NULL.
+ */
+ST_API int32_t st_value_is_checkpointed(const st_value *value);
+
+/* Observes or replaces the gradient of a value. */
+typedef struct st_hook {
+    uint32_t struct_size;
+    void *user;
+    /*
+     * Receives the value's complete gradient in each pass that computes it, and may set *replacement to another of the same shape and
+     * dtype. For a variable, it is called again with a NULL gradient after the pass has accumulated into it.
+     */
+    st_status (*call)(void *user, int32_t records, st_value *gradient, st_value **replacement);
+    void (*release)(void *user); /* called when the value is freed; may be NULL */
+} st_hook;
+
+/* Adds a hook after the earlier ones of a value that requires a gradient. Errors: ST_E_ARGUMENT, ST_E_MEMORY; release is then not called.
+ */
+ST_API st_status st_value_add_hook(st_value *value, const st_hook *hook);
+
+/*
+ * For garbage collectors: calls visit with the `user` of each callback node and hook that releasing `value` would free. Stops at the first
+ * nonzero result and returns it; otherwise returns 0. It allocates nothing. Only one thread at a time may call it for a tape.
+ */
+ST_API int32_t st_value_visit_callbacks(st_value *value, int (*visit)(void *user, void *argument), void *argument);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
