@@ -39,10 +39,11 @@ PROGRAM = """
 import os, sys, time, numpy as np, spiraltorch, skimage
 from skimage.filters.rank.generic_cy import _median
 from spiraltorch._accelerate import counts, verdicts
+waits = not os.path.exists("hold")  # decided now, because Windows may show a removed file while the child looks at it
 {before}
 with spiraltorch.accelerate(report=True) as handle:
     {after}
-    while not os.path.exists("hold") and not verdicts.verdict_on("skimage").is_ready():
+    while waits and not verdicts.verdict_on("skimage").is_ready():
         time.sleep(0.01)
     out = np.zeros((32, 32, 1), "u1")
     _median(np.ones((32, 32), "u1"), np.ones((3, 3), "u1"), None, out, 0, 0, 256)
@@ -83,7 +84,7 @@ def children() -> int:
 def test_one_child_outlives_its_program_and_serves_the_others() -> None:
     Path("hold").touch()
     assert "its trial is still running" in report()
-    assert ACCELERATED in report(after="os.remove('hold')")
+    assert ACCELERATED in report(after="os.remove('hold'); waits = True")
     os.utime(VERDICT, (0, 0))
     assert ACCELERATED in report() and children() == 1
     assert "another result" in json.loads(VERDICT.read_bytes())["_median_3D"]
