@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # sanitizer_suites.cmake - the tests of a build with sanitizers. cmake/st_ctest.cmake documents the functions.
 set(asan_options detect_stack_use_after_return=1:allocator_may_return_null=1:max_allocation_size_mb=8192)
+set(tsan_options halt_on_error=1:second_deadlock_stack=1)
 list(APPEND test_environment ASAN_OPTIONS=${asan_options}:detect_leaks=1 UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
-    TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1)
+    TSAN_OPTIONS=${tsan_options})
 st_wgpu_environment(lavapipe lavapipe) # not SwiftShader, whose own threads race
 
 if(ST_SANITIZE MATCHES "thread")
@@ -19,7 +20,8 @@ if(ST_SANITIZE MATCHES "thread")
     endif()
     st_add_rank_check(tsan 400 SHARD 200 COST 60)
     if(lavapipe)
-        st_add_cmocka(tsan/wgpu wgpu COST 60 ENV ${lavapipe})
+        st_add_cmocka(tsan/wgpu wgpu COST 60 ENV ${lavapipe}
+            "TSAN_OPTIONS=${tsan_options}:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/wgpu/driver_races.supp")
     endif()
     st_add_pytest_files(tsan/cli tests/cli/test_*.py ONLY "^test_(faults|compact)$" PYTHON bare COST 60)
     return()
