@@ -207,7 +207,7 @@ def test_the_budget_ends_a_run(tmp_path, home):
 @with_growing_patience
 def test_an_interrupt_keeps_what_was_measured(tmp_path, home, patience=1):
     many = [str(shape) for shape in range(3000, 3060)]
-    lists = ["--shapes", ",".join(f"64x{cols}" for cols in many), "-k", "1,7,60", "--dtypes", "f64", "--kinds", "midk",
+    lists = ["--shapes", ",".join(f"64x{cols}" for cols in many), "-k", "1,7,60,200,500,900", "--dtypes", "f64", "--kinds", "midk",
              "--threads", "1"]
     out = tmp_path / "out/tuner.json"
     for earlier in out.parent.iterdir():
@@ -235,7 +235,7 @@ def test_an_interrupt_keeps_what_was_measured(tmp_path, home, patience=1):
 
     # A run over other lists leaves it alone, has a state of its own, and both go on.
     state = tmp_path / "out/tuner.json.state"
-    if state.exists():  # a fast machine is through by now
+    if b"finished" not in state.read_bytes():  # a fast machine is through by now, and a finished state may be replaced
         content = state.read_bytes()
         run("tune", *SMALL[1:], "--out", out, check=0, env=home)
         assert state.read_bytes() == content and len(os.listdir(tmp_path / "out")) == 3
