@@ -9,7 +9,6 @@
 #include "base/memory.h"
 #include "wgpu/wgpu_probe.h"
 
-#ifdef ST_WGPU
 static int32_t find(st_wgpu_device *devices[ST_WGPU_MOST_ADAPTERS]) {
     const st_context_options options = {0};
     st_host host;
@@ -35,10 +34,3 @@ st_wgpu_device *st_test_wgpu_device(void) {
     }
     return count > 0 ? devices[0] : NULL;
 }
-#else
-st_wgpu_device *st_test_wgpu_device(void) {
-    printf("skipped: this build has no wgpu backend\n");
-    if (getenv("ST_TEST_WGPU") != NULL) exit(1);
-    return NULL;
-}
-#endif

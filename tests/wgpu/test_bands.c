@@ -21,9 +21,7 @@ static int open_context(void **state) {
     const st_context_options options = {.struct_size = sizeof options, .threads = 2};
     st_wgpu_device *found = st_test_wgpu_device();
     if (found == NULL) return 0;
-#ifdef ST_WGPU
     st_wgpu_device_close(found);
-#endif
     return st_context_create(&options, &context) == ST_OK ? 0 : 1;
 }
 

@@ -19,8 +19,6 @@
 #include "spiraltorch/spiraltorch.h"
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
-
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define exit _exit /* in children: sanitizers would look there for what the parent's threads had in hand, or wait for them */
 #endif
@@ -121,16 +119,6 @@ static void test_children_leave_the_device_alone(void **state) {
     for (int i = 0; i < 2; i++) st_memory_destroy(memories[i]);
     st_context_destroy(context);
 }
-
-#else
-
-static void test_children_leave_the_device_alone(void **state) {
-    (void)state;
-    (void)st_test_wgpu_device();
-    skip();
-}
-
-#endif
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_children_leave_the_device_alone)};

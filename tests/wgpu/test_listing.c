@@ -15,18 +15,11 @@
 #include "spiraltorch/spiraltorch.h"
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
 static void need_a_device(void) {
     st_wgpu_device *device = st_test_wgpu_device();
     if (device == NULL) skip();
     st_wgpu_device_close(device);
 }
-#else
-static void need_a_device(void) {
-    assert_null(st_test_wgpu_device());
-    skip();
-}
-#endif
 
 static st_context *new_context(void) {
     st_context *context = NULL;
@@ -155,7 +148,6 @@ static void test_what_measurements_are_named(void **state) {
     st_context_destroy(context);
 }
 
-#ifdef ST_WGPU
 /* A software adapter has this machine's processors, and says so without being measured; hardware is. */
 static void test_how_fast_it_reads(void **state) {
     (void)state;
@@ -172,9 +164,6 @@ static void test_how_fast_it_reads(void **state) {
     assert_true(found.units >= 0 && (found.units > 0) == (found.bandwidth > 0));
     st_context_destroy(context);
 }
-#else
-static void test_how_fast_it_reads(void **state) { test_the_list(state); }
-#endif
 
 /* Contexts side by side each have an instance of their own, and leave nothing. */
 static void test_contexts_side_by_side(void **state) {

@@ -14,7 +14,6 @@
 
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
 #include "base/memory.h"
 #include "rank/request.h"
 #include "spiraltorch/spiraltorch.h"
@@ -270,18 +269,6 @@ static void test_a_wait_for_a_repeated_run(void **state) {
     for (int i = 0; i < 2; i++) calls->destroy(self, memories[i]);
     close_lab(&lab);
 }
-#else
-static void test_long_rows(void **state) {
-    (void)state;
-    assert_null(st_test_wgpu_device());
-    skip();
-}
-
-static void test_listed_rows(void **state) { test_long_rows(state); }
-static void test_a_sort_that_fills_a_binding(void **state) { test_long_rows(state); }
-static void test_columns_in_bindings_of_their_own(void **state) { test_long_rows(state); }
-static void test_a_wait_for_a_repeated_run(void **state) { test_long_rows(state); }
-#endif
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_long_rows), cmocka_unit_test(test_listed_rows),

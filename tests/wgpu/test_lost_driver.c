@@ -13,7 +13,6 @@
 
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
 #include "wgpu/native/device_state.h"
 #include "wgpu/native/record.h"
 
@@ -76,13 +75,6 @@ static void test_a_driver_loses_its_device(void **state) {
     }
     remove(described);
 }
-#else
-static void test_a_driver_loses_its_device(void **state) {
-    (void)state;
-    assert_null(st_test_wgpu_device());
-    skip();
-}
-#endif
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_driver_loses_its_device)};

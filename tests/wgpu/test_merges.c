@@ -12,7 +12,6 @@
 
 static void test_random_merges(void **state) {
     (void)state;
-#ifdef ST_WGPU
     st_wgpu_device *device = st_test_wgpu_device();
     st_context *context;
     if (device == NULL) skip();
@@ -20,9 +19,6 @@ static void test_random_merges(void **state) {
     assert_int_equal(st_context_create(NULL, &context), ST_OK);
     st_check_merges(context, "wgpu:0", NULL);
     st_context_destroy(context);
-#else
-    skip();
-#endif
 }
 
 int main(void) {

@@ -14,7 +14,6 @@
 
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
 #include "gpu/band_program.h"
 #include "wgpu/native/record.h"
 #include "gpu/view_program.h"
@@ -401,15 +400,3 @@ int main(void) {
     };
     return cmocka_run_group_tests(tests, open_device, close_device);
 }
-#else
-static void test_programs(void **state) {
-    (void)state;
-    assert_null(st_test_wgpu_device());
-    skip();
-}
-
-int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_programs)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
-#endif

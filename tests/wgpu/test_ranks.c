@@ -14,9 +14,7 @@
 static int open_context(void **state) {
     st_context *context = NULL;
     st_wgpu_device *device = st_test_wgpu_device();
-#ifdef ST_WGPU
     if (device != NULL) st_wgpu_device_close(device);
-#endif
     if (device != NULL && st_context_create(NULL, &context) != ST_OK) return 1;
     *state = context;
     return 0;

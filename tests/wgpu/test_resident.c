@@ -17,7 +17,6 @@
 #include "deadline.h"
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
 #include <pthread.h>
 #include <time.h>
 #include <unistd.h>
@@ -583,17 +582,3 @@ int main(void) {
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
-
-#else
-
-static void test_there_is_a_device(void **state) {
-    (void)state;
-    if (st_test_wgpu_device() == NULL) skip();
-}
-
-int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_there_is_a_device)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
-
-#endif

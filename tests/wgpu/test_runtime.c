@@ -12,7 +12,6 @@
 
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/resource.h>
@@ -565,15 +564,3 @@ int main(void) {
                                        cmocka_unit_test(test_a_device_of_the_program)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
-#else
-static void test_the_runtime(void **state) {
-    (void)state;
-    assert_null(st_test_wgpu_device());
-    skip();
-}
-
-int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_runtime)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
-#endif

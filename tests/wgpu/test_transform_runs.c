@@ -15,7 +15,6 @@
 
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
 #include <pthread.h>
 
 #include "base/memory.h"
@@ -454,15 +453,3 @@ int main(void) {
                                        cmocka_unit_test(test_no_memory),       cmocka_unit_test(test_smallest_arrays)};
     return cmocka_run_group_tests(tests, open_context, close_context);
 }
-#else
-static void test_transforms(void **state) {
-    (void)state;
-    assert_null(st_test_wgpu_device());
-    skip();
-}
-
-int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_transforms)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
-#endif

@@ -14,7 +14,6 @@
 
 #include "wgpu_devices.h"
 
-#ifdef ST_WGPU
 #include "wgpu/native/record.h"
 #include "gpu/gpu_kernels.h"
 #include "base/memory.h"
@@ -200,15 +199,3 @@ int main(void) {
     };
     return cmocka_run_group_tests(tests, open_device, close_device);
 }
-#else
-static void test_no_device(void **state) {
-    (void)state;
-    print_message("this build has no WebGPU devices\n");
-    skip();
-}
-
-int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_no_device)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
-#endif
