@@ -293,5 +293,6 @@ set(whole_build PYTHON bare PARALLEL ENV "CMAKE_C_COMPILER_LAUNCHER=${CMAKE_C_CO
 foreach(compiler IN ITEMS gcc-11 gcc clang)
     st_add_pytest(compilers/pip_with_${compiler} ARGS "${other_compilers}::test_pip_install[${compiler}]" ${whole_build})
 endforeach()
-st_add_pytest(compilers/older_gcc ARGS ${other_compilers} -k "not test_pip_install and not cmocka" ${whole_build})
+st_add_pytest(compilers/older_gcc ARGS ${other_compilers} -k "older_gcc or gcc_8" ${whole_build})
 st_add_pytest(compilers/cmocka_2 ARGS ${other_compilers} -k cmocka ${whole_build})
+st_add_pytest(compilers/no_optional_libraries ARGS ${other_compilers} -k optional_libraries ${whole_build})

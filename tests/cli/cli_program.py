@@ -8,6 +8,7 @@ import pty
 import subprocess
 
 import numpy as np
+import pytest
 
 PROGRAM = os.environ["SPIRALTORCH"]
 _CONTENT = pathlib.Path(PROGRAM).read_bytes()
@@ -16,6 +17,13 @@ KINDS = ["topk", "midk", "bottomk", "window"]
 NUMPY = {"f32": "f4", "f64": "f8", "f16": "f2", "i8": "i1", "u8": "u1", "i16": "i2", "u16": "u2", "i32": "i4",
          "u32": "u4", "i64": "i8", "u64": "u8"}  # bf16 has no NumPy type
 DTYPES = [*NUMPY, "bf16"]
+
+
+def _skip_if_left_out(message):
+    """Skips the test if a command says that it needs an optional library, and the build is indeed without it."""
+    for words, feature in (("jansson", b"jansson: no"), ("is compressed, which this build does not read", b"gzip: no")):
+        if words in message and feature in subprocess.run([PROGRAM, "version"], capture_output=True, check=True).stdout:
+            pytest.skip(f"this build has {feature.decode()}")
 
 
 def run(*arguments, input=None, check=None, env=None, timeout=900, **options):
@@ -29,6 +37,8 @@ def run(*arguments, input=None, check=None, env=None, timeout=900, **options):
                           timeout=timeout, **options)
     done.out = done.stdout.decode(errors="surrogateescape")
     done.err = done.stderr.decode(errors="surrogateescape")
+    if check == 0:
+        _skip_if_left_out(done.err)
     if check is not None:
         assert done.returncode == check, (arguments, done.returncode, done.err)
     return done

@@ -112,3 +112,17 @@ def test_the_c_tests_pass_with_cmocka_2(tree):
     assert str(prefix) in (tree / "build/release/compile_commands.json").read_text(encoding="utf-8")
     build(["ctest", "--test-dir", "build/release", "-L", "^(unit|kernel)$", "-L", "^cmocka$", f"-j{os.cpu_count()}", "--no-tests=error",
            "--output-on-failure"], tree, "cc")
+
+
+def test_the_tests_pass_without_optional_libraries(tree):
+    """CMake builds the tests by default if it finds cmocka. The copied tree has no wgpu-native. Without optimization, every call stays."""
+    without = [f"-DST_{name}=OFF" for name in ("HIREDIS", "JANSSON", "LIBURING", "MPI", "PICTURE", "UNPACK")]
+    build(["cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=None", "-DST_ISAS=portable", "-DST_WARNINGS_AS_ERRORS=ON",
+           f"-DST_TEST_PYTHON={sys.executable}", *without], tree, "cc")
+    build(["cmake", "--build", "build"], tree, "cc")
+
+    assert "wgpu: no" in run([tree / "build/spiraltorch", "version"])
+    assert (tree / "build/tests/unit/test_devices").is_file(), "needs cmocka (Debian: libcmocka-dev)"
+
+    build(["ctest", "--test-dir", "build", "-L", "^(unit|cli)$", "-L", "^quick$", f"-j{os.cpu_count()}", "--no-tests=error",
+           "--output-on-failure"], tree, "cc")

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from layout import code_of, functions, grow, structs
-from library import BUILD, RELEASED, ROOT, own_environment
+from library import BUILD, RELEASED, ROOT, Library, own_environment
 
 PROGRAM = RELEASED / "program"
 
@@ -47,6 +47,7 @@ def old_program(tmp_path_factory):
     return compiled(RELEASED / "include", tmp_path_factory.mktemp("old"))
 
 
+@pytest.mark.skipif("jansson: no" in Library().features(), reason="this build has no jansson, and cannot read JSON")
 @pytest.mark.parametrize("is_old", [True, False], ids=["released", "present"])
 def test_programs_go_on(old_program, is_old, tmp_path):
     program = old_program if is_old else compiled(ROOT / "include", tmp_path)

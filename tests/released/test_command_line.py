@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from library import PROGRAM, RECORDED, RELEASED, options_of, own_environment
+from library import PROGRAM, RECORDED, RELEASED, Library, options_of, own_environment
 
 OPTIONS = list(dict.fromkeys(tuple(line.rsplit(": ", 1)) for release in (RELEASED, *RECORDED)
                              for line in (release / "options.txt").read_text(encoding="utf-8").splitlines()))
@@ -59,6 +59,7 @@ def sessions():
     return re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", (RELEASED / "calls.txt").read_text(encoding="utf-8"), re.M)
 
 
+@pytest.mark.skipif("jansson: no" in Library().features(), reason="this build has no jansson, and cannot read JSON")
 def test_calls_print_what_they_did(tmp_path):
     assert len(sessions()) > 30
     environment = own_environment(tmp_path / "state", PATH=f"{PROGRAM.parent}:{os.environ['PATH']}", LC_ALL="C", RELEASED=str(RELEASED))

@@ -14,6 +14,7 @@
 #include "failing_host.h"
 #include "io/open_data.h"
 #include "io/stream_filters.h"
+#include "spiraltorch/context.h"
 #include "temporary_file.h"
 
 static char folder[256], path[300];
@@ -39,6 +40,7 @@ static const char unpacked[] = "value\n12\n";
 
 static void any_offset(void **state) {
     (void)state;
+    if (strstr(st_features(), "gzip: no") != NULL) skip();
     st_host host;
     st_source source;
     char text[16];
@@ -85,6 +87,7 @@ static void utf16_in_any_pieces(void **state) {
 
 static void every_failing_allocation(void **state) {
     (void)state;
+    if (strstr(st_features(), "gzip: no") != NULL) skip();
     st_put_file(path, packed, sizeof packed);
     for (int64_t n = 1;; n++) {
         st_failing_host failing;

@@ -289,7 +289,7 @@ static void save_and_load(const char *ending) {
 
 static void test_saved_and_loaded(void **state) {
     (void)state;
-    save_and_load("safetensors");
+    if (strstr(st_features(), "jansson: no") == NULL) save_and_load("safetensors");
     save_and_load("npz");
 }
 
@@ -367,6 +367,7 @@ static void test_damaged_archives(void **state) {
 /* Tensors that are no parameters, among them one of a type that came later. */
 static void test_other_types_are_kept(void **state) {
     (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     static const char header[] = "{\"norm.num_batches_tracked\":{\"dtype\":\"I64\",\"shape\":[],\"data_offsets\":[0,8]},"
                                  "\"norm.weight\":{\"dtype\":\"F32\",\"shape\":[2],\"data_offsets\":[8,16]},"
                                  "\"mask\":{\"dtype\":\"BOOL\",\"shape\":[3],\"data_offsets\":[16,19]},"
@@ -414,6 +415,7 @@ static void test_other_types_are_kept(void **state) {
 /* Headers that are wrong in one thing each, with 8 bytes behind them. */
 static void test_wrong_files(void **state) {
     (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     static const char *const cases[][2] = {
         {"{\"a\":{\"dtype\":\"F32\",\"shape\":[2],\"data_offsets\":[0,8]}}", ""},
         {"{\"a\":{\"dtype\":\"F32\",\"shape\":[1],\"data_offsets\":[0,4]}}", "4 bytes at the end belong to no tensor"},

@@ -82,6 +82,7 @@ static void assert_same(const st_model *a, const st_model *b) {
 
 static void test_training_goes_on(void **state) {
     (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     char folder[256], model[300], optimiser[300];
     st_temporary_folder(folder);
     for (int round = 0; round < 10; round++) {
@@ -187,6 +188,7 @@ static void test_saving_before_the_first_step_with_momentum(void **state) {
 
 static void test_wrong_files(void **state) {
     (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     char folder[256], path[300], model[300];
     st_temporary_folder(folder);
     snprintf(path, sizeof path, "%s/optimiser.safetensors", folder);

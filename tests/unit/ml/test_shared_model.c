@@ -52,6 +52,7 @@ static void *read_model(void *argument) {
 
 static void test_many_threads_read_one_model(void **state) {
     (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     char folder[256], path[300];
     float pixels[PIXELS], expected[2][SCORES];
     st_model *trained, *model;

@@ -293,6 +293,7 @@ static void count(void *user, const st_observation *pair) {
 /* Runs that are too short to decide add up through the log. */
 static void evidence_outlives_the_program(void **state) {
     (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     st_context *context;
     const st_context_options options = {.struct_size = sizeof options, .threads = 1};
     int pairs = 0;
@@ -338,6 +339,7 @@ static void keep_event(void *user, const st_learned_event *event) {
 }
 
 static void history_has_the_rule_that_was_withdrawn(void **state) {
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     st_context *context = *state;
     st_learner *learner = context->learner;
     const st_plan plan = plan_of(context, 4096);

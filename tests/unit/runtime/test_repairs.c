@@ -32,6 +32,7 @@ static struct machine {
 
 static void keep_warning(void *user, const char *text) {
     (void)user;
+    if (strstr(text, "without jansson") != NULL) return;
     snprintf(here.warning, sizeof here.warning, "%s", text);
     here.warnings++;
 }

@@ -33,6 +33,7 @@ static char folder[256], warnings[8][512];
 static _Atomic int warning_count;
 
 static void keep_warning(void *user, const char *text) {
+    if (strstr(text, "without jansson") != NULL) return;
     const int at = warning_count++;
     (void)user;
     if (at < 8) snprintf(warnings[at], sizeof warnings[at], "%s", text);

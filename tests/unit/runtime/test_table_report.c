@@ -225,6 +225,7 @@ static int32_t standing_with(const st_context *context, const st_survey_device *
 
 static void test_tables_outlast_edits_of_kernels(void **state) {
     (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     st_context *context = NULL;
     st_survey_device own = {.struct_size = sizeof own};
     const st_context_options options = {.struct_size = sizeof options, .threads = 1};

@@ -103,6 +103,7 @@ static void count(void *user, const st_observation *pair) {
 
 static void runs_keep_their_bits(void **state) {
     (void)state;
+    if (strstr(st_features(), "jansson: no") != NULL) skip();
     static const int32_t forms[] = {ST_FFT_COMPLEX, ST_FFT_REAL};
     int pairs = 0, alone;
     for (int32_t i = 0; i < 2; i++) {
