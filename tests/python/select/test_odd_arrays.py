@@ -194,3 +194,20 @@ def test_types_of_inputs_are_not_kept_for_ever() -> None:
         assert st.topk(kind([4, 9]), 1).values.tolist() == [9]
     gc.collect()
     assert types[0]() is None
+
+
+def test_long_double_weights_and_quantiles_are_converted() -> None:
+    """If a long double has 8 bytes, as on Windows, NumPy converts it to float64 without a copy, and keeps its dtype."""
+    weights, half = np.array([1, 5, 1, 1], np.longdouble), np.array([0.5], np.longdouble)
+    assert st.quantile(X, half, 1, weights=weights).tolist() == [[9, 2, 0]]
+    assert st.quantile(X[0], 0.5, weights=weights, by=[0, 0, 1, 1]).values.tolist() == [9, 1]
+
+
+@pytest.mark.parametrize("container", [np.asarray, memoryview])
+def test_long_doubles_are_ranked_if_they_have_8_bytes(container: Callable[[Any], Any]) -> None:
+    x = X[0].astype(np.longdouble)
+    if x.itemsize == 8:
+        assert np.asarray(st.topk(container(x), 2).values).tolist() == [9, 5]
+    else:
+        with pytest.raises(TypeError, match="cannot be ranked"):
+            st.topk(container(x), 2)

@@ -252,9 +252,8 @@ def _searched_elements(x: typing.Any) -> typing.Any:
     elements = x._elements() if isinstance(x, Tensor) else real_array(x, False)
     if elements.dtype.kind == "b":
         return elements.astype("uint8")
-    # The engine cannot read long doubles, and rejects the 64-bit integers that float64 rounds. On Windows and ARM Macs, a long
-    # double has 8 bytes, and only the view changes its type.
-    return elements.astype("float64", copy=False).view("float64") if elements.itemsize >= 8 else elements
+    # The engine cannot read extended precision, and rejects the 64-bit integers that float64 rounds.
+    return elements.astype("float64", copy=False) if elements.itemsize >= 8 else elements
 
 
 def _found_rows(database: typing.Any, elements: typing.Any, at: typing.Any) -> typing.Any:

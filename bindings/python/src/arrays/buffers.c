@@ -6,7 +6,7 @@
 
 /* The class of a format's letter, by the struct module: 'f' float, 'i' signed, 'u' unsigned; 0: not ranked. */
 static char class_of(char letter) {
-    if (strchr("efd", letter) != NULL) return 'f';
+    if (strchr("efdg", letter) != NULL) return 'f';
     if (strchr("bhilqn", letter) != NULL) return 'i';
     if (strchr("BHILQN", letter) != NULL) return 'u';
     return 0;

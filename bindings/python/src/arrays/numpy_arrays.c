@@ -38,7 +38,7 @@ enum { GET_VERSION = 0, ARRAY_TYPE = 2, DESCR_FROM_TYPE = 45, SCALAR = 60, NEW_F
 static const unsigned known_versions[] = {0x01000009u, 0x02000000u};
 
 /* Numbers of dtypes: those of C's types, in C's order, signed before unsigned. */
-enum { BYTE = 1, UBYTE = 2, SHORT = 3, USHORT = 4, INT = 5, UINT = 6, LONG = 7, ULONG = 8, LONGLONG = 9, ULONGLONG = 10, FLOAT = 11, DOUBLE = 12, CFLOAT = 14, CDOUBLE = 15, HALF = 23 };
+enum { BYTE = 1, UBYTE = 2, SHORT = 3, USHORT = 4, INT = 5, UINT = 6, LONG = 7, ULONG = 8, LONGLONG = 9, ULONGLONG = 10, FLOAT = 11, DOUBLE = 12, LONGDOUBLE = 13, CFLOAT = 14, CDOUBLE = 15, HALF = 23 };
 
 static st_dtype integer(size_t size, int is_unsigned) {
     const int step = size == 1 ? 0 : size == 2 ? 1 : size == 4 ? 2 : 3;
@@ -131,8 +131,18 @@ static int is_bfloat16(const st_py_state *state, const struct descr *descr) {
     return same;
 }
 
-static int find_dtype(const st_py_state *state, const struct descr *descr, const char *name, st_dtype *dtype) {
+/* On Windows and ARM Macs, a long double has 8 bytes. NumPy then takes it for float64, so a conversion without a copy keeps its dtype. */
+static int is_long_double_of_8_bytes(PyObject *array) {
+    if (((const struct ndarray *)array)->descr->number != LONGDOUBLE) return 0;
+    const Py_ssize_t size = st_py_numpy_item_size(array);
+    if (size < 0) PyErr_Clear();
+    return size == 8;
+}
+
+static int find_dtype(const st_py_state *state, PyObject *array, const char *name, st_dtype *dtype) {
+    const struct descr *descr = ((const struct ndarray *)array)->descr;
     *dtype = dtype_of(descr->number);
+    if (*dtype == 0 && is_long_double_of_8_bytes(array)) *dtype = ST_F64;
     if (*dtype == 0 && is_bfloat16(state, descr)) *dtype = ST_BF16;
     return *dtype == 0 ? st_py_refuse_dtype(name, (PyObject *)descr) : 0;
 }
@@ -195,7 +205,7 @@ int st_py_numpy_import(st_py_state *state, PyObject *object, const char *name, i
         }
     }
     const struct ndarray *given = (const struct ndarray *)object;
-    if (find_dtype(state, given->descr, name, &array->dtype) < 0) return -1;
+    if (find_dtype(state, object, name, &array->dtype) < 0) return -1;
     return import_elements(state, given, name, writable, array);
 }
 
