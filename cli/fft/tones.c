@@ -22,7 +22,7 @@
 /* A tone this close to another is not listed, but it is fitted. It would bias that one, and its sidelobes would be listed. In cycles. */
 static const double unresolved_distance = 0.6;
 
-/* Between two fits of a tone, the amplitudes of the search must fall by this factor. No fit removes all of a tone that is not steady. */
+/* Between two fits of a tone, the amplitudes of the search must fall by this factor. That bounds the cost for tones that no fit removes. */
 static const double refit_interval = 3;
 
 /* A tone as it was subtracted from the row. */
@@ -246,9 +246,11 @@ int st_tone_search_run(st_tone_search *search, double *numbers, double least, st
     if (status == ST_OK && !search->uses_hann) settle(&all, &next);
     const int64_t joint_count = list_fitted(&all);
 
+    /* The tones that together imitate an envelope cannot be fitted again one at a time. */
+    const int refits = !search->uses_hann && all.known.without_flanks == NULL;
     all.is_one_by_one = 1;
     while (status == ST_OK && can_fit(&all, &next) && list_fitted(&all) < search->k) {
-        if (!search->uses_hann) status = refit_biased(&all, &next);
+        if (refits) status = refit_biased(&all, &next);
         if (status == ST_OK && can_fit(&all, &next)) status = fit_and_find_next(&all, &next, progress);
     }
     if (status != ST_OK) return st_exit_status(search->signal->command, status);

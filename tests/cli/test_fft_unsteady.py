@@ -116,6 +116,18 @@ def test_sidelobes_of_an_unresolved_pair_among_many_tones_are_not_listed(tmp_pat
     found = np.array(peaks_of_rows(tmp_path, rows, 12)[0])
     assert abs(found[..., :1] - cycles).min(-1).max() < 1
 
+    # The pair may take two places, and a false peak beside it.
+    for row in peaks_of_rows(tmp_path, rows, 13)[0]:
+        assert abs(row[:, :1] - resolved[10:]).min(0).max() < 0.1
+
+
+def test_the_flank_of_a_decaying_note_is_not_listed_among_its_many_partials(tmp_path):
+    harmonics = np.arange(1, 25)
+    note = harmonics**-1.5 @ np.sin(TURN * np.outer(17.3 * harmonics, TIME)) * np.exp(-3 * TIME)
+    found = peaks_of_rows(tmp_path, note, 24)[0][0][:, 0]
+    assert not np.any((found > 19) & (found < 33))
+    assert abs(found[:, None] - [380.6, 397.9]).min(0).max() < 0.5
+
 
 def test_peaks_are_listed_after_unlisted_tones_have_used_up_the_fits(tmp_path):
     rows = np.exp(-np.geomspace(3, 30, 10)[:, None] * TIME) + np.random.default_rng(21).normal(0, 1e-5, (10, 1000))
