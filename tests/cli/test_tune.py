@@ -245,11 +245,10 @@ def test_an_interrupt_keeps_what_was_measured(tmp_path, home, patience=1):
         assert after["cells"] > before["cells"]
         assert state.read_bytes() == content and len(os.listdir(tmp_path / "out")) == 4
 
-    if state.exists():
-        content = bytearray(state.read_bytes())
-        content[len(content) // 2] ^= 1
-        state.write_bytes(content)
-        assert "line" in error("tune", *lists, "--out", out, "--resume", status=1, env=home)
+    content = bytearray(state.read_bytes())
+    content[len(content) // 2] ^= 1
+    state.write_bytes(content)
+    assert "line" in error("tune", *lists, "--out", out, "--resume", status=1, env=home)
 
 
 @pytest.mark.parametrize("arguments, status, words", [
