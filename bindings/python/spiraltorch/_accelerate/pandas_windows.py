@@ -27,6 +27,7 @@ _LONG_WINDOW = 32  # from here on, the engine's ranks take as long among NaN as 
 _WINDOWS = "pandas.core.window.rolling"
 _KERNELS = "pandas._libs.window.aggregations"
 _INTERPOLATIONS = ("linear", "lower", "higher", "nearest", "midpoint")
+_SAMPLED_SHARES = np.arange(61) * 0.6180339887 % 1  # uneven, because a fixed stride could meet only periodic gaps, such as weekends
 
 
 def _windows(values: NDArray, start: NDArray, end: NDArray, minp: int, statistic: tuple[object, ...]) -> NDArray:
@@ -37,7 +38,7 @@ def _windows(values: NDArray, start: NDArray, end: NDArray, minp: int, statistic
     require_gain(mean_length ** 2 * len(start) >= len(values), "most rows lie between the windows")  # a step of up to the window's square
 
     if statistic[0] == "rank" and mean_length >= _LONG_WINDOW:
-        sample = values[::len(values) // 61 + 1]
+        sample = values.take((_SAMPLED_SHARES * len(values)).astype(np.intp), 0)
         require_gain(16 * np.count_nonzero(sample == sample) > sample.size, "most values are NaN")
     if statistic[0] == "rank":  # where no value enters, pandas repeats the previous rank
         require(not np.count_nonzero(end[1:] <= end[:-1]) and (minp >= 1 or (start != end).all()), "the windows are centered or forward")
