@@ -11,6 +11,7 @@ slices that have an infinite result. GPU arrays of Numba and JAX are downloaded,
 
 Results are those of the installed NumPy, with one exception. Where its interpolation overflows, or gives an infinite neighbor the weight 0,
 the result is the correct number instead of NaN or garbage. Its "invalid value" warnings come only from the slices that it gets.
+A call that goes to NumPy as a whole, such as one with a q of two axes, keeps NumPy's result.
 
 Two of NumPy's faults remain. If one quantile of a slice is infinite, NumPy computes all of them, and any may be NaN. A float64
 median may overflow if a middle value exceeds half the largest float64. ``spiraltorch.quantile`` has neither fault.
