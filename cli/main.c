@@ -163,6 +163,9 @@ static int run_command(int argc, char **argv) {
         }
         names[i] = entries[i].name;
     }
+    if (strncmp(name, "--accelerate", strlen("--accelerate")) == 0) {
+        return st_cli_usage(NULL, "'%s': no such command; use python -m spiraltorch %s main.py", name, name);
+    }
     if (suggestion_for(name)) {
         return st_cli_usage(NULL, "'%s': no such command; use spiraltorch %s", name, suggestion_for(name));
     }

@@ -75,9 +75,16 @@ def _run_accelerated() -> None:
     reports, gpu = "--report" in options, "--accelerate-gpu" in options
     if is_module := bool(target) and target[0].startswith("-m"):
         target = target[1:] if target[0] == "-m" else [target[0].removeprefix("-m"), *target[1:]]
-    if options == ["--report"] or not target or target[0].startswith("-"):
-        flag = "--accelerate-gpu" if gpu else "--accelerate"
-        sys.exit(f"spiraltorch: {flag} needs a script or a module, as in {flag} --report main.py, or {flag} -m pytest")
+
+    flag = "--accelerate-gpu" if gpu else "--accelerate"
+    example = f"as in {flag} --report main.py, or {flag} -m pytest"
+    if options == ["--report"]:
+        sys.exit(f"spiraltorch: --report needs {flag}, {example}")
+    if not target:
+        sys.exit(f"spiraltorch: {flag} needs a script or a module, {example}")
+    if target[0].startswith("-"):
+        sys.exit(f"spiraltorch: {flag} needs a script or a module, but got {target[0]}; Python's own options go before -m spiraltorch")
+
     if is_module:
         sys.argv[:] = ["-m", *target[1:]]
         accelerate_program(reports, gpu)

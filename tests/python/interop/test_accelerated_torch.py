@@ -5,6 +5,7 @@ import functools
 import pytest
 
 import spiraltorch as st
+from spiraltorch._accelerate import counts
 
 torch = pytest.importorskip("torch")
 if not hasattr(torch.library, "get_kernel"):
@@ -151,3 +152,11 @@ def test_arguments_and_results_stay_resizable(length):
             x.topk(-1)
     assert all(map(torch.equal, found, expected))
     assert all(each.untyped_storage().resizable() for each in (x, q, *found))
+
+
+@pytest.mark.parametrize("k", [0, 41])
+def test_the_report_names_pytorchs_own_argument(k):
+    before = counts.since({})
+    with st.accelerate(), pytest.raises((RuntimeError, IndexError), match="out of range"):
+        matrix().kthvalue(k)
+    assert list(counts.since(before)) == [("torch.kthvalue", "this k= is not supported")]

@@ -169,6 +169,12 @@ def test_the_command_patches_numpy_when_the_script_imports_it(tmp_path):
         assert done.returncode == 1 and f"{flag} needs a script" in done.stderr
 
 
+@pytest.mark.parametrize(("options", "words"), [(["--report"], "--report needs --accelerate"), (["--accelerate", "-u"], "but got -u")])
+def test_the_command_names_a_misplaced_option(options, words):
+    done = subprocess.run([sys.executable, "-m", "spiraltorch", *options, "main.py"], capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and words in done.stderr
+
+
 def test_after_as_torch_only_numpy_is_patched():
     code = ("import spiraltorch as st, numpy; st.as_torch(); handle = st.accelerate(); import torch\n"
             "torch.topk(torch.randn(999), 2); numpy.median([1]); print(*handle.calls)")

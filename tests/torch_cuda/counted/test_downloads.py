@@ -83,7 +83,7 @@ def test_operators_say_that_they_do_not_take_it(x):
         st.sort(x)
     with pytest.raises(TypeError, match="^argsort: .* GPU array"):
         st.argsort(Converting(x))
-    with pytest.raises(TypeError, match=r"^sort: expected a tensor, but got torch\.Tensor; convert it"):
+    with pytest.raises(TypeError, match=r"^sort: expected a spiraltorch\.Tensor, but got torch\.Tensor; convert it"):
         st.sort(x.cpu())
 
 

@@ -40,6 +40,7 @@ def _topk(x: Any, k: int, dim: int = -1, largest: bool = True, sorted: bool = Tr
 
 
 def _kthvalue(x: Any, k: int, dim: int = -1, keepdim: bool = False, *, nan: Any = "greatest") -> Any:
+    require(1 <= k <= x.shape[dim], "this k= is not supported")
     values, indices = _engine.rank_window(x.detach(), k - 1, k, dim, nan=nan, device="cpu", out=_outputs(x, 1, dim))
     return (values, indices) if keepdim else (values.squeeze_(dim), indices.squeeze_(dim))
 

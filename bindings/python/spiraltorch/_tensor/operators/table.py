@@ -100,8 +100,9 @@ def not_a_tensor(operator: str, given: object) -> TypeError:
     if is_foreign_gpu_array(given):
         return TypeError(f"{operator}: takes SpiralTorch's tensors, but got a GPU array of {package}; use that library's {operator}. "
                          "Only selections, such as topk, rank_window and median, read other libraries' GPU arrays")
-    owner = f"{package}." if kind == "Tensor" else ""  # "a tensor, but got Tensor" would make no sense
-    return TypeError(f"{operator}: expected a tensor, but got {owner}{kind}; convert it with tensor(...)")
+    if kind == "Tensor":  # "a tensor, but got Tensor" would make no sense
+        return TypeError(f"{operator}: expected a spiraltorch.Tensor, but got {package}.Tensor; convert it with spiraltorch.tensor(...)")
+    return TypeError(f"{operator}: expected a tensor, but got {kind}; convert it with tensor(...)")
 
 
 def wrap_operand(array: typing.Any, *others: object) -> ops.Tensor:
