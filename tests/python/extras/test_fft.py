@@ -111,8 +111,8 @@ def test_memory():
     (([1.0], None, -1, None, False, -10**6), ValueError, "out of range"),
     ((["a"],), ValueError, "could not convert string"),
     ((numpy.ma.masked_array([1.0], [True]),), TypeError, "x.filled"),
-    ((numpy.zeros(3, "longdouble"),), TypeError, r"x.astype\('float64'\)"),
-    ((numpy.zeros(3, "clongdouble"),), TypeError, r"x.astype\('complex128'\)"),
+    *[((numpy.zeros(3, dtype),), TypeError, rf"x.astype\('{narrower}'\)")
+      for dtype, narrower in [("longdouble", "float64"), ("clongdouble", "complex128")] if numpy.dtype(dtype) != narrower],
 ])
 def test_refusals(arguments, error, text):
     with pytest.raises(error, match=text):

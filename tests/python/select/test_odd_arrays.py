@@ -211,3 +211,9 @@ def test_long_doubles_are_ranked_if_they_have_8_bytes(container: Callable[[Any],
     else:
         with pytest.raises(TypeError, match="cannot be ranked"):
             st.topk(container(x), 2)
+
+
+@pytest.mark.skipif(np.dtype(np.longdouble).itemsize != 8, reason="needs a CPU and system whose long double has 8 bytes")
+@pytest.mark.parametrize("call", [st.mad, st.iqr, st.median, st.nanmedian, st.rankdata, lambda x: st.sigma_clip(x).upper])
+def test_long_doubles_of_8_bytes_give_the_statistics_of_float64(call: Callable[[Any], Any]) -> None:
+    assert np.array_equal(call(X.astype(np.longdouble)), call(X))

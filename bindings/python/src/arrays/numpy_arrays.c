@@ -8,6 +8,7 @@
  */
 #include "arrays/numpy_arrays.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
 #include "arrays/conversion.h"
@@ -40,6 +41,12 @@ static const unsigned known_versions[] = {0x01000009u, 0x02000000u};
 /* Numbers of dtypes: those of C's types, in C's order, signed before unsigned. */
 enum { BYTE = 1, UBYTE = 2, SHORT = 3, USHORT = 4, INT = 5, UINT = 6, LONG = 7, ULONG = 8, LONGLONG = 9, ULONGLONG = 10, FLOAT = 11, DOUBLE = 12, LONGDOUBLE = 13, CFLOAT = 14, CDOUBLE = 15, HALF = 23 };
 
+/*
+ * On Windows and ARM Macs, NumPy's long double has 8 bytes, although this compiler's may not. NumPy then takes it for float64, so a
+ * conversion without a copy keeps its dtype. A process has one NumPy.
+ */
+static atomic_int is_long_double_float64;
+
 static st_dtype integer(size_t size, int is_unsigned) {
     const int step = size == 1 ? 0 : size == 2 ? 1 : size == 4 ? 2 : 3;
     return ST_I8 + 2 * step + is_unsigned;
@@ -48,7 +55,7 @@ static st_dtype integer(size_t size, int is_unsigned) {
 static st_dtype dtype_of(int number) {
     static const size_t sizes[] = {sizeof(char), sizeof(short), sizeof(int), sizeof(long), sizeof(long long)};
     if (number == FLOAT) return ST_F32;
-    if (number == DOUBLE) return ST_F64;
+    if (number == DOUBLE || (number == LONGDOUBLE && is_long_double_float64)) return ST_F64;
     if (number == HALF) return ST_F16;
     return number >= BYTE && number <= ULONGLONG ? integer(sizes[(number - BYTE) / 2], (number - BYTE) % 2) : 0;
 }
@@ -99,6 +106,23 @@ static int agrees(const st_py_numpy *numpy) {
     return same;
 }
 
+/* Returns -1 with an exception on failure. NumPy 2 has moved this field of a dtype. */
+static Py_ssize_t item_size_of(PyObject *descr) {
+    PyObject *name = PyUnicode_InternFromString("itemsize"), *size = name == NULL ? NULL : PyObject_GetAttr(descr, name);
+    const Py_ssize_t bytes = size == NULL ? -1 : PyLong_AsSsize_t(size);
+    Py_XDECREF(size);
+    Py_XDECREF(name);
+    return bytes;
+}
+
+static void learn_long_double(const st_py_numpy *numpy) {
+    PyObject *descr = numpy->descr_from_type(LONGDOUBLE); /* built in, so this cannot fail */
+    const Py_ssize_t size = item_size_of(descr);
+    Py_DECREF(descr);
+    if (size < 0) PyErr_Clear();
+    if (size == 8) is_long_double_float64 = 1;
+}
+
 /*
  * Functions are handed out as data pointers, which POSIX lets be cast, and ISO C does not; hence by way of their bytes.
  * Learns NumPy where the caller has it; 1 where it is known then.
@@ -116,6 +140,7 @@ static int learn(st_py_state *state) {
     memcpy(&numpy.new_from_descr, &table[NEW_FROM_DESCR], sizeof numpy.new_from_descr);
     memcpy(&numpy.scalar, &table[SCALAR], sizeof numpy.scalar);
     if (!agrees(&numpy)) return 0;
+    learn_long_double(&numpy);
     state->numpy = numpy;
     return 1;
 }
@@ -131,18 +156,8 @@ static int is_bfloat16(const st_py_state *state, const struct descr *descr) {
     return same;
 }
 
-/* On Windows and ARM Macs, a long double has 8 bytes. NumPy then takes it for float64, so a conversion without a copy keeps its dtype. */
-static int is_long_double_of_8_bytes(PyObject *array) {
-    if (((const struct ndarray *)array)->descr->number != LONGDOUBLE) return 0;
-    const Py_ssize_t size = st_py_numpy_item_size(array);
-    if (size < 0) PyErr_Clear();
-    return size == 8;
-}
-
-static int find_dtype(const st_py_state *state, PyObject *array, const char *name, st_dtype *dtype) {
-    const struct descr *descr = ((const struct ndarray *)array)->descr;
+static int find_dtype(const st_py_state *state, const struct descr *descr, const char *name, st_dtype *dtype) {
     *dtype = dtype_of(descr->number);
-    if (*dtype == 0 && is_long_double_of_8_bytes(array)) *dtype = ST_F64;
     if (*dtype == 0 && is_bfloat16(state, descr)) *dtype = ST_BF16;
     return *dtype == 0 ? st_py_refuse_dtype(name, (PyObject *)descr) : 0;
 }
@@ -205,7 +220,7 @@ int st_py_numpy_import(st_py_state *state, PyObject *object, const char *name, i
         }
     }
     const struct ndarray *given = (const struct ndarray *)object;
-    if (find_dtype(state, object, name, &array->dtype) < 0) return -1;
+    if (find_dtype(state, given->descr, name, &array->dtype) < 0) return -1;
     return import_elements(state, given, name, writable, array);
 }
 
@@ -245,15 +260,9 @@ int st_py_numpy_is_float64(const st_py_state *state, PyObject *object) {
     return is_float64;
 }
 
-/* NumPy 2 has moved this field of a dtype. */
 Py_ssize_t st_py_numpy_item_size(PyObject *array) {
     const st_py_ndarray header = st_py_ndarray_of(array);
-    if (header.dtype != 0) return (Py_ssize_t)st_dtype_size(header.dtype);
-    PyObject *name = PyUnicode_InternFromString("itemsize"), *size = name == NULL ? NULL : PyObject_GetAttr(header.descr, name);
-    const Py_ssize_t bytes = size == NULL ? -1 : PyLong_AsSsize_t(size);
-    Py_XDECREF(size);
-    Py_XDECREF(name);
-    return bytes;
+    return header.dtype != 0 ? (Py_ssize_t)st_dtype_size(header.dtype) : item_size_of(header.descr);
 }
 
 int st_py_numpy_is_same(const st_py_array *array) {

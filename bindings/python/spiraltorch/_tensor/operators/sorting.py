@@ -162,7 +162,7 @@ def _tensor_or_none(x: object, dim: object, *others: object) -> Tensor | None:
     if not isinstance(x, numpy.ndarray) or isinstance(dim, (tuple, list)):
         return typing.cast(Tensor, x) if isinstance(x, _engine.Value) else None
 
-    is_shareable = type(x) is numpy.ndarray and x.dtype in ("f4", "f8") and x.flags.carray and x.size > 1
+    is_shareable = type(x) is numpy.ndarray and x.dtype.char in "fd" and x.dtype.isnative and x.flags.carray and x.size > 1
     if is_shareable and not any(isinstance(each, _engine.Value) for each in others):
         return typing.cast(Tensor, _engine.borrow(x))
 
