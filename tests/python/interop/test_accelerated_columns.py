@@ -187,7 +187,7 @@ def test_windows_that_few_values_enter(method: str, window: int, step: int | Non
     assert is_taken(f"pandas.Rolling.{method}", getattr(windows, method)) == expected
 
 
-@pytest.mark.parametrize(("rows", "period", "gap"), [(3000, 25, 1), (2950, 7, 2)])
+@pytest.mark.parametrize(("rows", "period", "gap"), [(3000, 25, 1), (2950, 7, 2), (1631, 7, 2)])
 def test_periodic_gaps_are_not_taken_for_a_sparse_column(rows: int, period: int, gap: int) -> None:
     column = pd.Series(table(rows, 1, 0)[:, 0]).mask(np.arange(rows) % period < gap)
     assert is_taken("pandas.Rolling.rank", column.expanding().rank)
