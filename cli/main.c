@@ -164,7 +164,8 @@ static int run_command(int argc, char **argv) {
         names[i] = entries[i].name;
     }
     if (strncmp(name, "--accelerate", strlen("--accelerate")) == 0) {
-        return st_cli_usage(NULL, "'%s': no such command; use python -m spiraltorch %s main.py", name, name);
+        const char *flag = strcmp(name, "--accelerate-gpu") == 0 ? name : "--accelerate";
+        return st_cli_usage(NULL, "'%s': no such command; use python -m spiraltorch %s main.py", name, flag);
     }
     if (suggestion_for(name)) {
         return st_cli_usage(NULL, "'%s': no such command; use spiraltorch %s", name, suggestion_for(name));

@@ -83,7 +83,8 @@ def _run_accelerated() -> None:
     if not target:
         sys.exit(f"spiraltorch: {flag} needs a script or a module, {example}")
     if target[0].startswith("-"):
-        sys.exit(f"spiraltorch: {flag} needs a script or a module, but got {target[0]}; Python's own options go before -m spiraltorch")
+        advice = f"use it {example}" if target[0].startswith("--") else "Python's own options go before -m spiraltorch"
+        sys.exit(f"spiraltorch: {flag} needs a script or a module, but got {target[0]}; {advice}")
 
     if is_module:
         sys.argv[:] = ["-m", *target[1:]]
