@@ -29,7 +29,7 @@ int st_peaks_are_near(const st_peak *peaks, int64_t count, double cycles) {
     return 0;
 }
 
-static double highest_power(const st_first_spectrum *of, double cycles, double radius) {
+static double highest_power(const st_saved_spectrum *of, double cycles, double radius) {
     const int64_t first = (int64_t)ceil(fmax(ST_TONE_SLOWEST, cycles - radius) * of->bins_per_cycle);
     const int64_t last = (int64_t)fmin((double)of->last, (cycles + radius) * of->bins_per_cycle);
     float highest = 0;
@@ -37,10 +37,19 @@ static double highest_power(const st_first_spectrum *of, double cycles, double r
     return highest;
 }
 
-int st_is_flank(const st_first_spectrum *first, st_peak tone) {
-    const double here = highest_power(first, tone.cycles, 0.5);
-    if (tone.amplitude < 0.2 * sqrt(here)) return 0; /* it was hidden by the leakage of a tone that is now subtracted */
-    return highest_power(first, tone.cycles, 2) > here;
+int st_is_flank(const st_first_spectra *first, st_peak tone, const st_peak *earlier, int64_t count) {
+    const double plain = highest_power(&first->periodogram, tone.cycles, 0.5);
+    const int is_under_leakage = tone.amplitude < 0.2 * sqrt(plain);
+    if (!is_under_leakage && highest_power(&first->periodogram, tone.cycles, 2) <= plain) return 0;
+
+    /* The window cannot resolve a tone within the main lobe of another. */
+    for (int64_t i = 0; i < count; i++)
+        if (fabs(earlier[i].cycles - tone.cycles) < 2) return 1;
+
+    /* The bins are a cycle apart. On a flank, the window leaves peaks of noise, but these are far lower than the tone. */
+    const double windowed = highest_power(&first->hann, tone.cycles, 0.75);
+    const int is_noise = sqrt(windowed) < 0.25 * tone.amplitude;
+    return is_noise || highest_power(&first->hann, tone.cycles, 2) > windowed;
 }
 
 /* A fit may move far from its start. Starting there again, within `radius` cycles of `start`, would not help. */
@@ -49,7 +58,7 @@ static int is_new(const st_known_tones *known, st_peak tone, double start, doubl
         if (fabs(known->fitted[i].cycles - tone.cycles) < known->distance) return 0;
         if (fabs(known->seen[i].cycles - start) < radius) return 0;
     }
-    if (known->without_flanks != NULL && st_is_flank(known->without_flanks, tone)) return 0;
+    if (known->without_flanks != NULL && st_is_flank(known->without_flanks, tone, known->fitted, known->count)) return 0;
     return tone.amplitude > known->least;
 }
 

@@ -10,18 +10,24 @@
 /* Each fit takes a transform. Tones beyond these are read from one spectrum. */
 enum { ST_MOST_FITS = 64 };
 
-/* A row's periodogram before any tone was subtracted. */
-typedef struct st_first_spectrum {
+typedef struct st_saved_spectrum {
     float *powers; /* for bins 0 to last */
     int64_t last;
     double bins_per_cycle;
-} st_first_spectrum;
+} st_saved_spectrum;
+
+/* A row's spectra before its broad peaks were subtracted. */
+typedef struct st_first_spectra {
+    st_saved_spectrum periodogram; /* of the whole row */
+    st_saved_spectrum hann;        /* without the steady tones of the joint fit, which would hide their neighbors */
+} st_first_spectra;
 
 /*
- * Whether a peak of a residual is only the flank of a higher peak in the first spectrum. A tone that is not steady has a broad peak, of
- * which a sinusoid removes only the middle.
+ * Whether a peak of a residual is only the flank of a higher peak in both first spectra. A tone that is not steady has a broad peak, of
+ * which a sinusoid removes only the middle. Its leakage hides weak tones in the periodogram, and the Hann window hides short ones.
+ * `earlier` are the `count` tones that were subtracted to give that residual.
  */
-int st_is_flank(const st_first_spectrum *first, st_peak tone);
+int st_is_flank(const st_first_spectra *first, st_peak tone, const st_peak *earlier, int64_t count);
 
 /* The tones that a search has fitted. */
 typedef struct st_known_tones {
@@ -31,7 +37,7 @@ typedef struct st_known_tones {
     st_peak fitted[ST_MOST_FITS];
     st_peak seen[ST_MOST_FITS]; /* each as the spectrum showed it before its fit */
 
-    const st_first_spectrum *without_flanks; /* if not NULL, no new tone lies on a flank of this */
+    const st_first_spectra *without_flanks; /* if not NULL, no new tone lies on a flank of these */
 } st_known_tones;
 
 /* Whether one of `count` peaks is within one cycle per span, so that the record does not resolve the two. */

@@ -133,26 +133,27 @@ static void restore_first_values(const cluster *group, st_peak first_fit, st_kno
     }
 }
 
-int st_tone_clusters_settle(const st_tone_fit *fit, const st_peak *first_fits, const st_first_spectrum *spectrum,
-                            const st_periodogram *residual, st_known_tones *known) {
+static int is_steady(const cluster *group, const st_tone_fit *fit, const st_periodogram *residual, const st_known_tones *known,
+                     double amplitude) {
+    if (leaves_much(group, fit, residual, amplitude)) return 0;
+    return group->count == 1 || !(is_crowded(group, fit, known, amplitude) || is_burst(group, fit, &residual->sums.sampling));
+}
+
+int st_tone_clusters_settle(const st_tone_fit *fit, const st_peak *first_fits, const st_periodogram *residual, st_known_tones *known,
+                            st_tone_role *roles) {
     int is_collected[ST_TONES_TOGETHER] = {0}, has_broad_peak = 0;
     for (int32_t first = 0; first < fit->count; first++) {
         if (is_collected[first]) continue;
         const cluster group = collect(fit, first, is_collected);
-        const double amplitude = first_fits[first].amplitude;
-        if (group.count == 1) continue;
-        const int is_unsteady = is_crowded(&group, fit, known, amplitude) || leaves_much(&group, fit, residual, amplitude) ||
-                                is_burst(&group, fit, &residual->sums.sampling);
-        if (!is_unsteady) continue;
+        const st_tone_role role = is_steady(&group, fit, residual, known, first_fits[first].amplitude) ? ST_TONE_STEADY : ST_TONE_UNSTEADY;
+        for (int32_t i = 0; i < group.count; i++) roles[group.members[i]] = role;
+        if (role == ST_TONE_STEADY || group.count == 1) continue;
 
         if (has_changed(&group, known, first_fits[first])) restore_first_values(&group, first_fits[first], known);
         if (!is_broad_peak(&group, known, first_fits[first])) continue;
 
         has_broad_peak = 1;
-        for (int32_t i = 1; i < group.count; i++) {
-            st_peak *tone = &known->fitted[group.members[i]];
-            if (st_is_flank(spectrum, *tone)) tone->amplitude = 0;
-        }
+        for (int32_t i = 1; i < group.count; i++) roles[group.members[i]] = ST_TONE_FOLLOWER;
     }
     return has_broad_peak;
 }

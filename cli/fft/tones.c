@@ -46,14 +46,15 @@ static int64_t most_fits(const st_sample_times *sampling) {
     return sampling->count / 6 < ST_MOST_FITS ? sampling->count / 6 : ST_MOST_FITS;
 }
 
+static int open_saved_spectrum(st_saved_spectrum *saved, const st_fourier_sums *sums, const st_signal *signal) {
+    *saved = (st_saved_spectrum){.last = sums->last, .bins_per_cycle = sums->period / sums->sampling.span};
+    saved->powers = malloc((size_t)(sums->last + 1) * sizeof *saved->powers);
+    return saved->powers != NULL ? ST_CLI_OK : st_signal_no_memory(signal);
+}
+
 static int open_periodogram(st_tone_search *search, const st_signal *signal, st_context *context) {
     const int status = st_periodogram_open(&search->periodogram, signal, context, search->scratch);
-    if (status != ST_CLI_OK) return status;
-
-    const st_fourier_sums *sums = &search->periodogram.sums;
-    search->first = (st_first_spectrum){.last = sums->last, .bins_per_cycle = sums->period / sums->sampling.span};
-    search->first.powers = malloc((size_t)(sums->last + 1) * sizeof *search->first.powers);
-    return search->first.powers != NULL ? ST_CLI_OK : st_signal_no_memory(signal);
+    return status == ST_CLI_OK ? open_saved_spectrum(&search->first.periodogram, &search->periodogram.sums, signal) : status;
 }
 
 int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_context *context, int64_t k, int uses_hann) {
@@ -69,7 +70,8 @@ int st_tone_search_open(st_tone_search *search, const st_signal *signal, st_cont
 void st_tone_search_close(st_tone_search *search) {
     st_periodogram_close(&search->periodogram);
     st_windowed_close(&search->windowed);
-    free(search->first.powers);
+    free(search->first.periodogram.powers);
+    free(search->first.hann.powers);
     free(search->rest);
     free(search->scratch);
     free(search->found);
@@ -159,12 +161,45 @@ static st_status fit_and_find_next(findings *all, st_next_tone *next, st_progres
     return find_next(all, next);
 }
 
-/* Ends the joint fit. If a tone is not steady, the flanks of broad peaks must not crowd out the other tones. */
-static void settle(findings *all, st_next_tone *next) {
-    const st_tone_search *search = all->search;
-    if (!st_tone_clusters_settle(&all->fit, all->first_fits, &search->first, &search->periodogram, &all->known)) return;
-    all->known.without_flanks = &search->first;
-    *next = st_next_tone_of_periodogram(&search->periodogram, &all->known, search->rest, search->scratch);
+/* Fills search->windowed, which most rows do not need. Returns an exit status. */
+static int run_hann(st_tone_search *search, const double *numbers) {
+    st_windowed *windowed = &search->windowed;
+    const int is_open = windowed->amplitudes != NULL;
+    const int status = is_open ? ST_CLI_OK : st_windowed_open(windowed, search->signal, search->context, ST_WINDOW_HANN);
+    return status == ST_CLI_OK ? st_exit_status(search->signal->command, st_windowed_run(windowed, numbers)) : status;
+}
+
+/* Saves the spectrum of the residual together with the tones of `fit` that are not steady. Returns an exit status. */
+static int save_hann_spectrum(st_tone_search *search, const st_tone_fit *fit, const st_tone_role *roles) {
+    st_tone_fit unsteady = {.count = 0};
+    for (int32_t t = 0; t < fit->count; t++)
+        if (roles[t] != ST_TONE_STEADY) unsteady.tones[unsteady.count++] = fit->tones[t];
+    st_tone_fit_restore(unsteady, &search->sampling, search->rest, search->scratch);
+
+    st_saved_spectrum *saved = &search->first.hann;
+    int status = run_hann(search, search->scratch);
+    if (status == ST_CLI_OK && saved->powers == NULL) status = open_saved_spectrum(saved, &search->windowed.sums, search->signal);
+    if (status != ST_CLI_OK) return status;
+
+    const double *amplitudes = search->windowed.amplitudes;
+    for (int64_t k = 0; k <= saved->last; k++) saved->powers[k] = (float)(amplitudes[k] * amplitudes[k]);
+    return ST_CLI_OK;
+}
+
+/* Ends the joint fit. If a tone is not steady, the flanks of broad peaks must not crowd out the other tones. Returns an exit status. */
+static int settle(st_tone_search *search, findings *all, st_next_tone *next) {
+    st_known_tones *known = &all->known;
+    st_tone_role roles[ST_TONES_TOGETHER];
+    if (!st_tone_clusters_settle(&all->fit, all->first_fits, &search->periodogram, known, roles)) return ST_CLI_OK;
+
+    const int status = save_hann_spectrum(search, &all->fit, roles);
+    if (status != ST_CLI_OK) return status;
+
+    for (int32_t t = 0; t < all->fit.count; t++)
+        if (roles[t] == ST_TONE_FOLLOWER && st_is_flank(&search->first, known->fitted[t], known->fitted, t)) known->fitted[t].amplitude = 0;
+    known->without_flanks = &search->first;
+    *next = st_next_tone_of_periodogram(&search->periodogram, known, search->rest, search->scratch);
+    return ST_CLI_OK;
 }
 
 /*
@@ -201,10 +236,8 @@ static int64_t list_fitted(const findings *all) {
 
 /* Appends the peaks of the residual to search->found. Without a window, the sidelobes of one would pass for others. */
 static int list_unfitted(st_tone_search *search, const st_known_tones *known, int64_t *count) {
-    st_windowed *windowed = &search->windowed;
-    int status = windowed->amplitudes != NULL ? ST_CLI_OK : st_windowed_open(windowed, search->signal, search->context, ST_WINDOW_HANN);
-    if (status == ST_CLI_OK && !search->uses_hann)
-        status = st_exit_status(search->signal->command, st_windowed_run(windowed, search->rest));
+    const st_windowed *windowed = &search->windowed;
+    const int status = search->uses_hann ? ST_CLI_OK : run_hann(search, search->rest);
     for (int64_t k = 1; k <= windowed->sums.last && status == ST_CLI_OK; k++)
         *count += st_hann_peak(windowed, known, k, &search->found[*count]);
     return status;
@@ -237,20 +270,19 @@ int st_tone_search_run(st_tone_search *search, double *numbers, double least, st
     /* The first tones are fitted together. If more are wanted, they are fitted one by one. */
     st_next_tone next = {.stands_out = 0};
     st_status status = find_next(&all, &next);
-    for (int64_t k = 0; k <= search->first.last && status == ST_OK && !search->uses_hann; k++)
-        search->first.powers[k] = (float)search->periodogram.powers[k];
+    for (int64_t k = 0; k <= search->first.periodogram.last && status == ST_OK && !search->uses_hann; k++)
+        search->first.periodogram.powers[k] = (float)search->periodogram.powers[k];
     while (status == ST_OK && can_fit(&all, &next) && all.known.count < ST_TONES_TOGETHER) {
         if (!next.stands_out && list_fitted(&all) >= search->k) break;
         status = fit_and_find_next(&all, &next, progress);
     }
-    if (status == ST_OK && !search->uses_hann) settle(&all, &next);
+    const int settled = status == ST_OK && !search->uses_hann ? settle(search, &all, &next) : ST_CLI_OK;
+    if (settled != ST_CLI_OK) return settled;
     const int64_t joint_count = list_fitted(&all);
 
-    /* The tones that together imitate an envelope cannot be fitted again one at a time. */
-    const int refits = !search->uses_hann && all.known.without_flanks == NULL;
     all.is_one_by_one = 1;
     while (status == ST_OK && can_fit(&all, &next) && list_fitted(&all) < search->k) {
-        if (refits) status = refit_biased(&all, &next);
+        if (!search->uses_hann) status = refit_biased(&all, &next);
         if (status == ST_OK && can_fit(&all, &next)) status = fit_and_find_next(&all, &next, progress);
     }
     if (status != ST_OK) return st_exit_status(search->signal->command, status);

@@ -16,8 +16,8 @@ typedef struct st_tone_search {
     int64_t k;
     int uses_hann;
     st_periodogram periodogram; /* unless uses_hann */
-    st_first_spectrum first;    /* unless uses_hann */
-    st_windowed windowed;       /* if uses_hann, or once more tones were wanted than could be fitted */
+    st_first_spectra first;     /* unless uses_hann */
+    st_windowed windowed;       /* opened on first use */
     double *rest, *scratch;
     st_peak *found;
 } st_tone_search;

@@ -77,7 +77,7 @@ def test_a_decaying_tone_has_its_mean_amplitude(tmp_path):
         np.testing.assert_allclose(found[:, 1], lifetimes * (1 - np.exp(-1 / lifetimes)), rtol=0.05)
 
 
-@pytest.mark.parametrize("onset", [0, 0.3])
+@pytest.mark.parametrize("onset", [0, 0.1, 0.3, 0.5])
 def test_the_flanks_of_a_struck_tone_do_not_displace_its_partials(tmp_path, onset):
     partials, amplitudes = np.array([70.3, 181.7, 290.1, 412.6]), np.array([1, 0.5, 0.2, 0.1])
     envelopes = (onset <= TIME) * np.exp(-np.geomspace(1, 15, 12)[:, None] * (TIME - onset))
@@ -138,6 +138,35 @@ def test_a_struck_tone_does_not_hide_a_weak_neighbor_of_a_steady_one(tmp_path):
     steady = np.sin(TURN * 50.5 * TIME) + 0.002 * np.sin(TURN * 58.3 * TIME)
     found = peaks_of_rows(tmp_path, steady + 0.2 * np.exp(-10 * TIME) * np.sin(TURN * 400 * TIME), 3)[0][0]
     np.testing.assert_allclose(found[:, 0], [50.5, 400, 58.3], atol=0.1)
+
+
+@pytest.mark.parametrize("decay", [1, 3])
+@pytest.mark.parametrize("count", [4, 16])
+def test_the_leakage_of_a_decaying_tone_does_not_displace_weak_steady_ones(tmp_path, decay, count):
+    draw = np.random.default_rng(22)
+    cycles = np.sort(draw.uniform(8, 400 - 3 * count, (20, count))) + 3 * np.arange(count)
+    weak = [10 ** draw.uniform(-3, -1, count) @ np.sin(TURN * (np.outer(row, TIME) + draw.random((count, 1)))) for row in cycles]
+    rows = weak + (1 + decay) * np.exp(-decay * TIME) * np.sin(TURN * 460.3 * TIME)
+    found = np.array(peaks_of_rows(tmp_path, rows, count + 1)[0])
+    assert np.mean(abs(found[..., :1] - cycles[:, None]).min(1) < 0.5) > 0.96
+
+
+@pytest.mark.parametrize("distance", [2.5, 3.5, 8])
+def test_a_decaying_tone_does_not_hide_close_neighbors_of_steady_ones(tmp_path, distance):
+    strong = np.array([50.5, 171.2, 290.8])
+    cycles, amplitudes = np.r_[strong, strong + distance], np.repeat([0.5, 0.004], 3)
+    steady = amplitudes @ np.sin(TURN * (np.outer(cycles, TIME) + np.random.default_rng(23).random((10, 6, 1))))
+    found = np.array(peaks_of_rows(tmp_path, steady + 3 * np.exp(-3 * TIME) * np.sin(TURN * 460.3 * TIME), 7)[0])
+    assert np.mean(abs(found[..., :1] - cycles).min(1) < 0.5) > 0.96
+
+
+def test_peaks_of_noise_on_a_flank_do_not_displace_the_modes_of_a_drum(tmp_path):
+    draw = np.random.default_rng(24)
+    cycles = 30.3 + 38.7 * np.arange(12)
+    modes = 10 ** draw.uniform(-1.3, 0, (20, 12, 1)) * np.exp(-draw.uniform(2, 10, (20, 12, 1)) * TIME)
+    rows = (modes * np.sin(TURN * np.outer(cycles, TIME))).sum(1) + draw.normal(0, 0.003, (20, 1000))
+    found = np.array(peaks_of_rows(tmp_path, rows, 12)[0])
+    assert np.mean(abs(found[..., :1] - cycles).min(1) < 3) > 0.96
 
 
 def test_gliding_tones_are_no_stronger_than_their_spectrum(tmp_path):
