@@ -20,10 +20,11 @@ typedef struct st_saved_spectrum {
 typedef struct st_first_spectra {
     st_saved_spectrum periodogram; /* of the whole row */
     st_saved_spectrum hann;        /* without the steady tones of the joint fit, which would hide their neighbors */
+    double unsteady_amplitude;     /* of the strongest tone that is not steady */
 } st_first_spectra;
 
 /*
- * Whether a peak of a residual is only the flank of a higher peak in both first spectra. A tone that is not steady has a broad peak, of
+ * Whether a peak of a residual is a flank, since neither first spectrum shows it as a tone. A tone that is not steady has a broad peak, of
  * which a sinusoid removes only the middle. Its leakage hides weak tones in the periodogram, and the Hann window hides short ones.
  * `earlier` are the `count` tones that were subtracted to give that residual.
  */

@@ -169,6 +169,14 @@ def test_peaks_of_noise_on_a_flank_do_not_displace_the_modes_of_a_drum(tmp_path)
     assert np.mean(abs(found[..., :1] - cycles).min(1) < 3) > 0.96
 
 
+def test_the_sidelobes_of_notes_in_sequence_do_not_displace_weaker_notes(tmp_path):
+    cycles, amplitudes = np.array([421, 71, 280, 334, 139, 195]), np.array([0.9, 0.4, 0.9, 1, 0.4, 1])
+    ages = TIME - np.arange(6)[:, None] / 6
+    notes = amplitudes @ ((ages >= 0) * np.exp(-12 * ages) * np.sin(TURN * np.outer(cycles, TIME)))
+    found = peaks_of_rows(tmp_path, notes, 6)[0][0]
+    np.testing.assert_allclose(np.sort(found[:, 0]), np.sort(cycles), atol=1)
+
+
 def test_gliding_tones_are_no_stronger_than_their_spectrum(tmp_path):
     glides = np.linspace(3, 12, 40)[:, None]
     rising = np.exp(-2 * TIME) * np.sin(TURN * (200 + glides * TIME) * TIME)
