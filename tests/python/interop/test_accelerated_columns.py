@@ -193,6 +193,12 @@ def test_periodic_gaps_are_not_taken_for_a_sparse_column(rows: int, period: int,
     assert is_taken("pandas.Rolling.rank", column.expanding().rank)
 
 
+def test_a_long_stretch_of_values_is_not_taken_for_a_sparse_column() -> None:
+    column, rows = pd.Series(table(10000, 1, 0)[:, 0]), np.arange(10000)
+    for first in range(0, 8500, 100):
+        assert is_taken("pandas.Rolling.rank", column.where((rows >= first) & (rows < first + 1500)).expanding().rank)
+
+
 def test_ranks_of_a_sparse_column_are_declined_before_all_bounds_are_read() -> None:
     """pandas is so fast on such a column that each further check shows in the time."""
     windows, before = pd.Series(table(500, 1, 0.99)[:, 0]).rolling(41, center=True), counts.since({})

@@ -27,7 +27,9 @@ _LONG_WINDOW = 32  # from here on, the engine's ranks take as long among NaN as 
 _WINDOWS = "pandas.core.window.rolling"
 _KERNELS = "pandas._libs.window.aggregations"
 _INTERPOLATIONS = ("linear", "lower", "higher", "nearest", "midpoint")
-_SAMPLED_SHARES = np.arange(61) ** 2 * 0.6180339887 % 1  # scattered, because a fixed stride could meet only periodic gaps, such as weekends
+
+# One place in each 61st of a column. They are jittered, because a fixed stride could meet only periodic gaps, such as weekends.
+_SAMPLED_SHARES = (np.arange(61) + np.arange(61) ** 3 * 0.6180339887 % 1) / 61
 
 
 def _windows(values: NDArray, start: NDArray, end: NDArray, minp: int, statistic: tuple[object, ...]) -> NDArray:
