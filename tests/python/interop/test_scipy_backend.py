@@ -67,7 +67,8 @@ def test_what_it_lacks_stays_with_scipy(calls, is_global):
             scipy_fft.set_global_backend(st.fft)
         with scipy_fft.set_backend(st.fft, only=True) if not is_global else contextlib.nullcontext():
             assert numpy.array_equal(scipy_fft.dct(x), expected)
-            assert scipy_fft.fft(x.astype("longdouble")).dtype == numpy.clongdouble
+            if numpy.dtype("longdouble").itemsize > 8:
+                assert scipy_fft.fft(x.astype("longdouble")).dtype == numpy.clongdouble
             assert scipy_fft.fft(numpy.ones((1,) * 9 + (2,))).shape == (1,) * 9 + (2,)
             assert calls == []
             assert scipy_fft.rfft(x.astype("f4")).dtype == "c8" and calls == ["rfft"]
