@@ -164,7 +164,7 @@ static int run_command(int argc, char **argv) {
         names[i] = entries[i].name;
     }
     if (strncmp(name, "--accelerate", strlen("--accelerate")) == 0) {
-        const char *flag = strcmp(name, "--accelerate-gpu") == 0 ? name : "--accelerate";
+        const char *flag = strstr(name, "gpu") != NULL ? "--accelerate-gpu" : "--accelerate";
         return st_cli_usage(NULL, "'%s': no such command; use python -m spiraltorch %s main.py", name, flag);
     }
     if (suggestion_for(name)) {

@@ -21,6 +21,7 @@ EVAL = ["kdsl", "eval", "--rows", "8", "--cols", "100", "-k", "4"]
 @pytest.mark.parametrize("arguments, words", [
     (["--accelerate", "main.py"], ["use python -m spiraltorch --accelerate main.py"]),
     (["--accelerated", "main.py"], ["use python -m spiraltorch --accelerate main.py"]),
+    (["--accelerate_gpu", "main.py"], ["use python -m spiraltorch --accelerate-gpu main.py"]),
     (["median"], ["use spiraltorch quantile -p 50"]),
     (["sort"], ["topk -k N", "bottomk -k N"]),
     (["completion", "csh"], ["'csh'", "bash, zsh, fish"]),

@@ -169,7 +169,8 @@ def test_the_command_patches_numpy_when_the_script_imports_it(tmp_path):
         assert done.returncode == 1 and f"{flag} needs a script" in done.stderr
 
 
-@pytest.mark.parametrize(("options", "words"), [(["--report"], "--report needs --accelerate"), (["--accelerate", "-u"], "but got -u")])
+@pytest.mark.parametrize(("options", "words"), [(["--report"], "--report needs --accelerate"), (["--accelerate", "-u"], "but got -u"),
+                                                (["--accelerate", "--reprot"], "but got --reprot; use it as in")])
 def test_the_command_names_a_misplaced_option(options, words):
     done = subprocess.run([sys.executable, "-m", "spiraltorch", *options, "main.py"], capture_output=True, text=True, check=False)
     assert done.returncode == 1 and words in done.stderr
