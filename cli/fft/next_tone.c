@@ -43,7 +43,7 @@ int st_is_flank(const st_first_spectra *first, st_peak tone, const st_peak *earl
     if (!is_under_leakage && highest_power(&first->periodogram, tone.cycles, 2) <= plain) return 0;
 
     /* Only weak tones need the window. It would also confirm the strong sidelobes of a note in the middle of the row. */
-    if (tone.amplitude > 0.15 * first->unsteady_amplitude) return 1;
+    if (tone.amplitude > 0.2 * earlier[0].amplitude) return 1;
 
     /* The window cannot resolve a tone within the main lobe of another. */
     for (int64_t i = 0; i < count; i++)

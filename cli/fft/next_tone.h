@@ -20,13 +20,12 @@ typedef struct st_saved_spectrum {
 typedef struct st_first_spectra {
     st_saved_spectrum periodogram; /* of the whole row */
     st_saved_spectrum hann;        /* without the steady tones of the joint fit, which would hide their neighbors */
-    double unsteady_amplitude;     /* of the strongest tone that is not steady */
 } st_first_spectra;
 
 /*
  * Whether a peak of a residual is a flank, since neither first spectrum shows it as a tone. A tone that is not steady has a broad peak, of
  * which a sinusoid removes only the middle. Its leakage hides weak tones in the periodogram, and the Hann window hides short ones.
- * `earlier` are the `count` tones that were subtracted to give that residual.
+ * `earlier` are the `count` tones that were subtracted to give that residual. There is at least one.
  */
 int st_is_flank(const st_first_spectra *first, st_peak tone, const st_peak *earlier, int64_t count);
 

@@ -135,8 +135,9 @@ static void restore_first_values(const cluster *group, st_peak first_fit, st_kno
 
 static int is_steady(const cluster *group, const st_tone_fit *fit, const st_periodogram *residual, const st_known_tones *known,
                      double amplitude) {
-    if (leaves_much(group, fit, residual, amplitude)) return 0;
-    return group->count == 1 || !(is_crowded(group, fit, known, amplitude) || is_burst(group, fit, &residual->sums.sampling));
+    if (group->count == 1) return 1;
+    return !is_crowded(group, fit, known, amplitude) && !leaves_much(group, fit, residual, amplitude) &&
+           !is_burst(group, fit, &residual->sums.sampling);
 }
 
 int st_tone_clusters_settle(const st_tone_fit *fit, const st_peak *first_fits, const st_periodogram *residual, st_known_tones *known,
@@ -147,7 +148,7 @@ int st_tone_clusters_settle(const st_tone_fit *fit, const st_peak *first_fits, c
         const cluster group = collect(fit, first, is_collected);
         const st_tone_role role = is_steady(&group, fit, residual, known, first_fits[first].amplitude) ? ST_TONE_STEADY : ST_TONE_UNSTEADY;
         for (int32_t i = 0; i < group.count; i++) roles[group.members[i]] = role;
-        if (role == ST_TONE_STEADY || group.count == 1) continue;
+        if (role == ST_TONE_STEADY) continue;
 
         if (has_changed(&group, known, first_fits[first])) restore_first_values(&group, first_fits[first], known);
         if (!is_broad_peak(&group, known, first_fits[first])) continue;

@@ -195,11 +195,7 @@ static int settle(st_tone_search *search, findings *all, st_next_tone *next) {
     const int status = save_hann_spectrum(search, &all->fit, roles);
     if (status != ST_CLI_OK) return status;
 
-    st_first_spectra *first = &search->first;
-    first->unsteady_amplitude = 0;
-    for (int32_t t = 0; t < all->fit.count; t++)
-        if (roles[t] != ST_TONE_STEADY) first->unsteady_amplitude = fmax(first->unsteady_amplitude, known->fitted[t].amplitude);
-
+    const st_first_spectra *first = &search->first;
     for (int32_t t = 0; t < all->fit.count; t++)
         if (roles[t] == ST_TONE_FOLLOWER && st_is_flank(first, known->fitted[t], known->fitted, t)) known->fitted[t].amplitude = 0;
     known->without_flanks = first;

@@ -141,7 +141,7 @@ def test_a_struck_tone_does_not_hide_a_weak_neighbor_of_a_steady_one(tmp_path):
 
 
 @pytest.mark.parametrize("decay", [1, 3])
-@pytest.mark.parametrize("count", [4, 16])
+@pytest.mark.parametrize("count", [4, 16, 30])
 def test_the_leakage_of_a_decaying_tone_does_not_displace_weak_steady_ones(tmp_path, decay, count):
     draw = np.random.default_rng(22)
     cycles = np.sort(draw.uniform(8, 400 - 3 * count, (20, count))) + 3 * np.arange(count)
@@ -175,6 +175,23 @@ def test_the_sidelobes_of_notes_in_sequence_do_not_displace_weaker_notes(tmp_pat
     notes = amplitudes @ ((ages >= 0) * np.exp(-12 * ages) * np.sin(TURN * np.outer(cycles, TIME)))
     found = peaks_of_rows(tmp_path, notes, 6)[0][0]
     np.testing.assert_allclose(np.sort(found[:, 0]), np.sort(cycles), atol=1)
+
+
+@pytest.mark.parametrize("distance", [3.3, 7.8])
+def test_a_faint_decaying_tone_does_not_hide_a_neighbor_of_a_steady_one(tmp_path, distance):
+    steady = np.sin(TURN * 50.5 * TIME) + np.geomspace(0.002, 0.015, 10)[:, None] * np.sin(TURN * (50.5 + distance) * TIME)
+    for decay in (4, 7, 10):
+        found = np.array(peaks_of_rows(tmp_path, steady + 0.2 * np.exp(-decay * TIME) * np.sin(TURN * 400 * TIME), 3)[0])
+        np.testing.assert_allclose(np.sort(found[..., 0]), [[50.5, 50.5 + distance, 400]] * 10, atol=0.5)
+
+
+def test_the_main_lobe_of_a_swell_is_not_listed_twice(tmp_path):
+    draw = np.random.default_rng(25)
+    cycles = 30.3 + 44.7 * np.arange(10)
+    tones = 10 ** draw.uniform(-1.5, 0, (30, 10)) @ np.sin(TURN * np.outer(cycles, TIME))
+    rows = tones * np.exp(-(((TIME - draw.random((30, 1))) / draw.uniform(0.1, 0.4, (30, 1))) ** 2))
+    found = np.array(peaks_of_rows(tmp_path, rows, 10)[0])
+    assert np.mean(abs(found[..., :1] - cycles).min(1) < 1.5) > 0.98
 
 
 def test_gliding_tones_are_no_stronger_than_their_spectrum(tmp_path):
