@@ -82,16 +82,34 @@ def test_what_is_left_behind_is_ended(ask, is_async, patience=1):
             ended.set()
             raise
 
-    graph = graph_with(waiting if is_async else plain)
+    graph = graph_with(waiting) if is_async else graph_with(plain, stops=True)
     answer = ask(graph, 1, ceiling=patience)
     require_in_time(began.is_set() and not answer.late)
     assert (answer.value, answer.used, answer.left_behind) == (1, (), ("better",)) and ended.wait(600)
 
 
 @with_growing_patience
+def test_an_abandoned_stage_runs_to_its_end_by_default(ask, patience=1):
+    began, free, ended = threading.Event(), [], threading.Event()
+
+    def plain(x):
+        began.set()
+        while not free:
+            time.sleep(0.001)
+        ended.set()
+
+    answer = ask(graph_with(plain), 1, ceiling=0.2 * patience)
+    was_running = began.is_set()
+    time.sleep(0.1)
+    free.append(True)
+    require_in_time(was_running)
+    assert answer.left_behind == ("better",) and ended.wait(60)
+
+
+@with_growing_patience
 def test_a_call_that_still_runs_keeps_its_stage_out_but_not_in_a_child(ask, patience=1):
     began, free, ended = threading.Event(), threading.Event(), []
-    graph = graph_with(lambda x: began.set() or ended.append(free.wait(600)) if x else "quick", stops=False)
+    graph = graph_with(lambda x: began.set() or ended.append(free.wait(600)) if x else "quick")
     answer = ask(graph, 1, ceiling=0.5 * patience)
     if not began.is_set():
         free.set()

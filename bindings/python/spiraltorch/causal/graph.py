@@ -64,7 +64,7 @@ class Graph:
         self._is_sealed = False
 
     def stage(self, *misplaced: typing.NoReturn, must: bool = False, effect: float = 0.0, otherwise: str | None = None,
-              expected: float = 0.0, name: str | None = None, stops: bool = True,
+              expected: float = 0.0, name: str | None = None, stops: bool = False,
               max_abandoned: int | None = None) -> typing.Callable[[_Function], _Function]:
         """Return a decorator that adds a function, synchronous or `async def`, as a stage. The function is returned unchanged.
 
@@ -77,7 +77,8 @@ class Graph:
         otherwise: the input or earlier stage whose value is used if this stage is skipped.
         expected: the estimated latency in seconds, used until the stage has been timed.
         name: the stage's name; by default, the function's.
-        stops: raise LeftBehind in a synchronous stage when it is abandoned. If False, it runs to completion.
+        stops: raise LeftBehind in a synchronous stage when it is abandoned, instead of letting it run to its end. The exception can come
+            between any two statements, so use this only for a stage that holds no lock and updates nothing that is shared.
         max_abandoned: skip the stage while this many abandoned calls of it are still running. The default is 64 for an `async def` stage.
             For a synchronous one it is 1 in a serial graph, and half of `threads` (at least 2) in a parallel graph.
 
