@@ -81,10 +81,13 @@ typedef struct st_bilevel_options {
     const char *first;
 
     /* CG and NEUMANN. */
-    double tolerance; /* relative residual. 0: CG iterates until the hypergradient has settled, and NEUMANN sums all terms */
+    double tolerance; /* 0; relative residual. Without one, the hypergradient must settle */
     double damping;   /* 0; added to the diagonal of H */
-    int64_t terms;    /* maximum number of iterations or terms: 1000 for CG, 100 for NEUMANN. Without a tolerance, CG may
-                         take more to check its result */
+    /*
+     * CG: 1000; the maximum number of iterations. Without a tolerance, it may take more to check its result.
+     * NEUMANN: 0, which means 100 terms. Any other number truncates the series on purpose, so the hypergradient need not settle.
+     */
+    int64_t terms;
 
     /* UNROLLED. */
     int64_t last;  /* 0: backpropagate through all T steps; otherwise through at most this many of the last steps */
@@ -120,8 +123,8 @@ ST_API st_status st_bilevel_train(st_bilevel *problem, int64_t steps);
 
 /*
  * Adds dE/dh to the gradients of all trainable parameters of `hyper`. report may be NULL. Errors are those of st_bilevel_train, and:
- * - ST_E_CONVERGENCE: the tolerance was not met, the hypergradient has not settled (CG without a tolerance), the series diverges, or the
- *   Hessian is not positive definite. report is still filled.
+ * - ST_E_CONVERGENCE: the tolerance was not met, the hypergradient has not settled, the series diverges, or the Hessian is not
+ *   positive definite. report is still filled.
  * - ST_E_ARGUMENT: neither loss depends on a hyperparameter, which the message names.
  * - ST_E_STATE (UNROLLED): no training has run, parameters have changed since, or a recomputed step gave a different result.
  */

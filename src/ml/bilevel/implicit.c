@@ -22,7 +22,7 @@ typedef struct linear_system {
     const st_hypergradient *direct; /* E_h */
     st_value **v, **z;              /* a part for each trained weight */
     st_value *along_v, *along_z;    /* r . v, and z . (A^T v); NULL: not needed */
-    double *b, *u, *spare, *other;
+    double *b, *u, *spare, *other, *term;
     st_status failed; /* of a product */
 } linear_system;
 
@@ -167,29 +167,41 @@ static double length_of(size_t count, const double *numbers) {
     return sqrt(squares);
 }
 
+enum { DEFAULT_TERMS = 100 };
+
 /* u is rate times the sum of the terms (I - rate A^T)^k b. The next term is what u leaves of b. */
 static st_status add_terms(linear_system *system, double rate, st_bilevel_report *report) {
     const st_bilevel_options *options = &system->problem->options;
     const size_t count = system->problem->numbers;
-    double *const term = system->b;
+    const int64_t terms = options->terms > 0 ? options->terms : DEFAULT_TERMS;
+    double *const term = memcpy(system->term, system->b, count * sizeof *term), *const last = system->spare, *const middle = system->other;
+    memcpy(middle, term, count * sizeof *term);
     const double first = length_of(count, term);
     report->residual = first > 0;
-    while (report->iterations < options->terms && report->residual > options->tolerance && report->residual < 1e6) {
+    while (report->iterations < terms && report->residual > options->tolerance && report->residual < 1e6) {
         const st_status status = times_transposed(system, term, system->spare);
         if (status != ST_OK) return status;
         for (size_t i = 0; i < count; i++) {
+            const double product = system->spare[i];
+            last[i] = term[i];
             system->u[i] += rate * term[i];
-            term[i] -= rate * system->spare[i];
+            term[i] -= rate * product;
         }
         report->ratio = length_of(count, term) / first / report->residual;
         report->residual *= report->ratio;
-        report->iterations++;
+        if (++report->iterations == terms / 2) memcpy(middle, term, count * sizeof *term);
     }
     if (!(report->ratio <= 1 || report->residual <= options->tolerance))
         return st_fail(ST_E_CONVERGENCE,
                        "the series grows by %.4g a term, to %.3g after %lld: lower options.rate, or raise options.damping where the "
                        "Hessian is not positive definite",
                        report->ratio, report->residual, (long long)report->iterations);
+    const st_series series = {.rate = rate, .u = system->u, .b = system->b, .middle = middle, .last = last, .left_out = term};
+    if (options->tolerance == 0 && options->terms == 0 && !st_series_has_settled(system->problem, &series))
+        return st_fail(ST_E_CONVERGENCE,
+                       "the Neumann series has not converged: after %lld terms the residual is %.3g; raise options.rate, use "
+                       "ST_BILEVEL_CG, or set options.terms to truncate the series on purpose",
+                       (long long)report->iterations, report->residual);
     if (options->tolerance == 0 || report->residual <= options->tolerance) return ST_OK;
     return st_fail(ST_E_CONVERGENCE,
                    "after %lld terms the residual is %.3g, above the tolerance of %.3g; each is %.6g of the last: raise options.terms",
@@ -210,12 +222,13 @@ st_status st_bilevel_implicit(st_bilevel *problem, st_hypergradient *sum) {
     st_bilevel_block block = {NULL, 0};
     st_status status = problem->guess.memory == NULL ? st_bilevel_allocate(problem, &problem->guess, count, sizeof(double)) : ST_OK;
     if (status == ST_OK)
-        status = st_bilevel_allocate(problem, &block, 1, 4 * count * sizeof(double) + 2 * (size_t)problem->trained * sizeof(void *));
+        status = st_bilevel_allocate(problem, &block, 1, 5 * count * sizeof(double) + 2 * (size_t)problem->trained * sizeof(void *));
     if (status != ST_OK) return status;
     double *const numbers = block.memory;
     linear_system system = {
         .problem = problem, .direct = sum, .b = numbers, .u = numbers + count, .spare = numbers + 2 * count, .other = numbers + 3 * count};
-    system.v = (st_value **)(void *)(numbers + 4 * count);
+    system.term = numbers + 4 * count;
+    system.v = (st_value **)(void *)(numbers + 5 * count);
     system.z = system.v + problem->trained;
     status = record(&system, sum);
     if (status == ST_OK) status = (problem->options.method == ST_BILEVEL_CG ? solve : sum_series)(&system, &sum->report);

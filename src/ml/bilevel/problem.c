@@ -17,7 +17,7 @@ void st_bilevel_options_init(st_bilevel_options *options, int32_t method) {
                                     .momentum = 0.9,
                                     .memory = 0.999,
                                     .epsilon = 1e-8,
-                                    .terms = method == ST_BILEVEL_NEUMANN ? 100 : 1000};
+                                    .terms = method == ST_BILEVEL_NEUMANN ? 0 : 1000};
 }
 
 static st_status check_steps(const st_bilevel_options *options) {
@@ -48,7 +48,8 @@ static st_status check(const st_bilevel_options *options) {
         return st_fail(ST_E_ARGUMENT, "options.tolerance: %g; it must be in [0, 1)", options->tolerance);
     if (!(options->damping >= 0 && isfinite(options->damping)))
         return st_fail(ST_E_ARGUMENT, "options.damping: %g; it must be at least 0", options->damping);
-    if (options->terms < 1) return st_fail(ST_E_ARGUMENT, "options.terms: %lld; it must be at least 1", (long long)options->terms);
+    const int64_t min_terms = options->method == ST_BILEVEL_NEUMANN ? 0 : 1;
+    if (options->terms < min_terms) return st_fail(ST_E_ARGUMENT, "options.terms: %lld; it must be at least 1", (long long)options->terms);
     if (options->last < 0 || options->every < 0) return st_fail(ST_E_ARGUMENT, "options.last and options.every are at least 0");
     return check_steps(options);
 }

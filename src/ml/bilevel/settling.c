@@ -41,6 +41,8 @@ typedef struct precision {
 
 static const precision float32 = {1e-3, 0.1, 1e-5, 1e-6, 1e-5}, float64 = {1e-10, 1e-5, 1e-10, 1e-12, 1e-11};
 
+static const precision *precision_of(const st_bilevel *problem) { return problem->tape->size == sizeof(float) ? &float32 : &float64; }
+
 /* Vectors are divided by `unit`, so that |b| is near 1. After an error, `status` keeps it and the maps are no longer called. */
 typedef struct solver {
     const st_settling_system *system;
@@ -134,10 +136,10 @@ static int agrees(solver *s, const double *before, double change, double noise) 
     return is_close(s, before, change, noise);
 }
 
-static int has_stalled(const solver *s) {
-    for (size_t i = 0; i < s->size; i++) {
-        const double size = fabs(s->residual[i]);
-        if (fabs(s->residual[i] - s->old_residual[i]) < 0.1 * size && size > significant * s->scale[i]) return 1;
+static int has_stalled(size_t count, const double *residual, const double *before, const double *scale) {
+    for (size_t i = 0; i < count; i++) {
+        const double size = fabs(residual[i]);
+        if (fabs(residual[i] - before[i]) < 0.1 * size && size > significant * fabs(scale[i])) return 1;
     }
     return 0;
 }
@@ -146,7 +148,8 @@ static int has_stalled(const solver *s) {
 static int checkpoint(solver *s, int has_previous) {
     for (size_t i = 0; i < s->size; i++) s->scale[i] = fmax(s->scale[i], fabs(s->residual[i]));
     evaluate(s, NO_FLIPS, s->gradient);
-    const int has_settled = has_previous && !has_stalled(s) && agrees(s, s->old_gradient, max_change, s->precision->noise);
+    const int has_settled = has_previous && !has_stalled(s->size, s->residual, s->old_residual, s->scale) &&
+                            agrees(s, s->old_gradient, max_change, s->precision->noise);
     memcpy(s->old_residual, s->residual, s->size * sizeof(double));
     memcpy(s->old_gradient, s->gradient, s->system->problem->hyper_numbers * sizeof(double));
     return has_settled;
@@ -268,7 +271,7 @@ st_status st_solve_until_settled(const st_settling_system *system, double *u, st
     const st_bilevel *problem = system->problem;
     solver s = {.system = system, .size = problem->numbers, .min_norm = INFINITY, .min_gain = INFINITY, .min_descent = INFINITY};
     s.max_iterations = problem->options.terms;
-    s.precision = problem->tape->size == sizeof(float) ? &float32 : &float64;
+    s.precision = precision_of(problem);
     st_bilevel_block block = {NULL, 0};
     s.status = st_bilevel_allocate(problem, &block, VECTORS * s.size + GRADIENTS * problem->hyper_numbers, sizeof(double));
     if (s.status != ST_OK) return s.status;
@@ -287,4 +290,15 @@ st_status st_solve_until_settled(const st_settling_system *system, double *u, st
     if (*outcome == ST_NOT_SETTLED && confirm_truncated(&s)) *outcome = ST_SETTLED;
     st_bilevel_free(problem, &block);
     return s.status;
+}
+
+int st_series_has_settled(const st_bilevel *problem, const st_series *series) {
+    const solver s = {.size = problem->numbers};
+    const double size = norm_of(&s, series->left_out), b_norm = norm_of(&s, series->b);
+    if (size > max_true_residual * b_norm || has_stalled(s.size, series->left_out, series->middle, series->b)) return 0;
+    if (size <= precision_of(problem)->floor * b_norm) return 1;
+
+    /* The rest is estimated as a geometric series. */
+    const double ratio = inner_product(&s, series->left_out, series->last) / inner_product(&s, series->last, series->last);
+    return series->rate * size <= max_change * (1 - ratio) * norm_of(&s, series->u);
 }

@@ -24,4 +24,13 @@ typedef enum st_settling_outcome { ST_SETTLED, ST_NOT_SETTLED, ST_NOT_POSITIVE_D
  */
 st_status st_solve_until_settled(const st_settling_system *system, double *u, st_bilevel_report *report, st_settling_outcome *outcome);
 
+/* A Neumann series, whose sum is u = rate (b + ... + middle + ... + last). `left_out` is the term after the last. */
+typedef struct st_series {
+    double rate;
+    const double *u, *b, *middle, *last, *left_out;
+} st_series;
+
+/* Whether the rest of the series is negligible. */
+int st_series_has_settled(const st_bilevel *problem, const st_series *series);
+
 #endif

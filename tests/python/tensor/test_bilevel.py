@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Hypergradients beside a closed form and differences, the forms that tensors come in, and what is refused."""
 import doctest
-import warnings
 
 import numpy
 import pytest
@@ -211,16 +210,14 @@ def test_first_order_treats_inner_gradients_as_constants():
     assert (w.item(), found["first"].item(), found["rate"].item()) == (0.5, 1, -(4 + 2))
 
 
-def test_a_short_neumann_series_warns_unless_it_was_asked_for():
+def test_a_short_neumann_series_raises_unless_it_was_asked_for():
     def run(**options):
         return bilevel.gradient(inner, outer, variable(BEST), variable(0.3), "neumann", **options)[0].item()
 
-    with pytest.warns(bilevel.ConvergenceWarning, match="after 100 terms the residual is") as caught:
-        truncated = run()
-    assert caught[0].filename == __file__
-    with warnings.catch_warnings():
-        warnings.simplefilter("error")
-        assert run(terms=100) == truncated and run(rate=0.4) == pytest.approx(RIGHT)
+    with pytest.raises(bilevel.ConvergenceError, match="after 100 terms the residual is") as caught:
+        run()
+    assert caught.value.report.iterations == 100
+    assert run(terms=100) != pytest.approx(RIGHT, rel=1e-3) and run(rate=0.4) == pytest.approx(RIGHT)
 
 
 @pytest.mark.parametrize("options, unused", [

@@ -131,11 +131,10 @@ def in_python(method, steps, settings):
     return w.detach().numpy(), gradient.numpy(), report
 
 
-@pytest.mark.filterwarnings("ignore:the Neumann series has not converged")
 @pytest.mark.parametrize(("method", "steps", "settings"), [
     ("cg", 30, {}),  # without settings, the defaults are compared too
     ("cg", 30, {"rate": 0.5, "momentum": 0.5, "damping": 0.3}),
-    ("neumann", 30, {}),
+    ("neumann", 30, {"terms": 100}),
     ("neumann", 30, {"rate": 0.5, "terms": 7, "damping": 0.1}),
     ("neumann", 30, {"rate": 0.5, "tolerance": 1e-4}),
     ("unrolled", 20, {}),
@@ -157,6 +156,7 @@ def test_same_weights_gradient_and_report(method, steps, settings):
     ("cg", {"terms": 1}, "residual is"),
     ("neumann", {"terms": 3, "tolerance": 1e-9}, "residual is"),
     ("neumann", {"damping": 300.0}, "series grows"),
+    ("neumann", {}, "has not converged: after 100 terms"),
 ])
 def test_same_convergence_failures(method, settings, message):
     with pytest.raises(RuntimeError, match=message):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""With default options, an implicit hypergradient agrees with the closed form of ridge regression, or the call says that it may not."""
+"""With default options, an implicit hypergradient agrees with the closed form of ridge regression, or the call raises."""
 import contextlib
 import warnings
 
@@ -8,8 +8,6 @@ import pytest
 
 import spiraltorch as st
 from spiraltorch import bilevel
-
-pytestmark = pytest.mark.filterwarnings("error::spiraltorch.bilevel.ConvergenceWarning")
 
 SIZE = 8
 ROTATION = np.linalg.qr(np.random.default_rng(0).normal(size=(SIZE, SIZE)))[0]
@@ -68,7 +66,7 @@ def test_unscaled_features(features, hyper, dtype):
 
 
 @pytest.mark.parametrize("features", ["standardized", "mixed units", "not centered"])
-def test_a_gradient_of_zero_causes_no_warning(features):
+def test_a_gradient_of_zero_has_settled(features):
     ridge = Ridge(features)
     found = ridge.gradient(outer=lambda w, h: ridge.outer(w, h) - float(ridge.expected) * h)
     assert abs(found) < 1e-2 * abs(ridge.expected)
@@ -97,7 +95,7 @@ def test_a_wrong_gradient_is_reported(method, features, hyper):
     options = {"cg": {}, "step": {"step": ridge.step, "terms": 200}, "neumann": {"method": "neumann", "rate": ridge.rate}}[method]
     try:
         assert ridge.error(ridge.gradient(**options)) < 0.05
-    except (bilevel.ConvergenceWarning, bilevel.ConvergenceError):
+    except bilevel.ConvergenceError:
         assert features != "standardized"
 
 
@@ -106,15 +104,15 @@ def test_a_wrong_gradient_is_reported(method, features, hyper):
 def test_a_residual_that_rounding_has_falsified_is_noticed(hyper, penalty):
     """The residual that the solver updates becomes small, but the true one does not."""
     ridge = Ridge("nearly collinear", hyper, penalty=penalty)
-    with contextlib.suppress(bilevel.ConvergenceWarning, bilevel.ConvergenceError):
+    with contextlib.suppress(bilevel.ConvergenceError):
         assert ridge.error(ridge.gradient()) < 0.05
 
 
-def test_a_small_residual_warns_and_a_large_one_raises():
+def test_an_unsettled_gradient_raises_even_with_a_small_residual():
     ridge = Ridge("two groups of units")
-    with pytest.warns(bilevel.ConvergenceWarning, match="has not settled: after 4 iterations .* raise terms") as caught:
-        assert ridge.error(ridge.gradient(terms=4)) > 0.5 and ridge.report.residual < 1e-3
-    assert caught[0].filename == __file__
+    with pytest.raises(bilevel.ConvergenceError, match="has not settled: after 4 iterations .* raise terms") as caught:
+        ridge.gradient(terms=4)
+    assert caught.value.report.residual < 1e-3
     with pytest.raises(bilevel.ConvergenceError, match="has not settled: after 1 iterations"):
         ridge.gradient(terms=1)
 

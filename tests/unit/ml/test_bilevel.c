@@ -173,6 +173,14 @@ static void test_ridge_at_its_minimum(void **state) {
         CHECK(find_gradient(&all, 0));
         assert_near(slope_of(all.hyper, "penalty", 0), right, pow(1 - 1 / condition, 60) + 1e-12);
         assert_true(all.report.residual <= pow(1 - 1 / condition, 60) + 1e-15);
+
+        /* The default number of terms gives a right gradient, or an error. */
+        st_bilevel_options defaults;
+        st_bilevel_options_init(&defaults, ST_BILEVEL_NEUMANN);
+        all.options.terms = defaults.terms;
+        const st_status status = find_gradient(&all, 0);
+        if (status == ST_OK) assert_near(slope_of(all.hyper, "penalty", 0), right, 0.02);
+        if (condition < 10 || condition > 100) assert_int_equal(status, condition < 10 ? ST_OK : ST_E_CONVERGENCE);
         close_models(&all);
     }
 }
@@ -411,6 +419,7 @@ static void test_no_memory(void **state) {
             const st_tensor *gradient;
             parameter(all.hyper, "penalty", N, 1, 0.4);
             all.options.step = way < 3 ? NULL : uneven_step;
+            if (way == ST_BILEVEL_NEUMANN) all.options.terms = 100;
             failing.fail_at = failing.events + nth;
             st_status status = st_bilevel_create(all.weights, all.hyper, &all.options, &all.problem);
             if (status == ST_OK) status = st_bilevel_train(all.problem, 5);

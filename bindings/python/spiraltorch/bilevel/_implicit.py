@@ -7,19 +7,17 @@ import itertools
 import math
 import operator
 import typing
-import warnings
 
 from .._core.dtypes import float64, numpy
 from .._tensor.creation import zeros
 from .._tensor.tensor import Tensor
 from ..zspace import conjugate_gradient
 from . import _settling
-from .problem import ConvergenceError, ConvergenceWarning, Gradients, Problem, Report, added, array_of, length_of
+from .problem import ConvergenceError, Gradients, Problem, Report, added, array_of, length_of
 
 _Vector = typing.Any
 _MAX_ITERATIONS, _TERMS = 1000, 100
-_WARNING_RESIDUAL = 1e-3
-_CALLER = 5  # the stack level of the user's code, seen from a solver
+_MAX_SERIES_RESIDUAL = 1e-3
 
 
 class Solver(typing.NamedTuple):
@@ -96,12 +94,9 @@ def _solve_until_settled(system: _settling.System, solver: Solver, report: Repor
     if cg.has_failed and cg.is_indefinite:
         raise _indefinite(system, solver, report)
     advice = "raise terms or damping" if cg.iterations == cg.max_iterations else "raise damping"
-    message = (f"the hypergradient has not settled: after {report.iterations} iterations the residual is {report.residual:.3g}; {advice}, "
-               f"standardize the features, {'use float64, ' if system.precision is _settling.FLOAT32 else ''}or give a tolerance")
-    if cg.has_failed:
-        raise ConvergenceError(message, report)
-    warnings.warn(message, ConvergenceWarning, stacklevel=_CALLER)
-    return report
+    advice += ", standardize the features, " + ("use float64, " if system.precision is _settling.FLOAT32 else "")
+    raise ConvergenceError(f"the hypergradient has not settled: after {report.iterations} iterations the residual is "
+                           f"{report.residual:.3g}; {advice}or give a tolerance", report)
 
 
 def _sum_series(system: _settling.System, solver: Solver, rate: float, report: Report) -> Report:
@@ -125,10 +120,9 @@ def _sum_series(system: _settling.System, solver: Solver, rate: float, report: R
         raise ConvergenceError(f"after {count} terms the residual is {residual:.3g}, above the tolerance of {tolerance:.3g}; "
                                f"each term is {ratio:.6g} times the previous one: raise terms", report)
     is_default = solver.terms is None and not tolerance
-    if is_default and (residual > _WARNING_RESIDUAL or not _settling.series_has_settled(system, total, rate, (middle, last, term))):
-        warnings.warn(f"the Neumann series has not converged: after {count} terms the residual is {residual:.3g}, and the gradient may "
-                      'be far off; raise rate, use method "cg", or give terms to truncate the series on purpose',
-                      ConvergenceWarning, stacklevel=_CALLER)
+    if is_default and (residual > _MAX_SERIES_RESIDUAL or not _settling.series_has_settled(system, total, rate, (middle, last, term))):
+        raise ConvergenceError(f"the Neumann series has not converged: after {count} terms the residual is {residual:.3g}; raise rate, "
+                               'use method "cg", or give terms to truncate the series on purpose', report)
     return report
 
 
