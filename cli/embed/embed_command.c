@@ -59,7 +59,7 @@ static void report_cycle(const st_names *names, const st_embedding_quality *qual
     for (int64_t i = 0; i < quality->cycle_length && i < KNOWN; i++)
         fprintf(stderr, "%s -> ", st_name_show(st_names_at(names, quality->cycle[i]), shown));
     fprintf(stderr,
-            "%s; all were embedded, but as ancestors of each other, so rank and MAP count them as right in any order; "
+            "%s; all were embedded, but as ancestors of each other, so rank and MAP leave out the pairs among them; "
             "give each link only from child to parent\n",
             quality->cycle_length > KNOWN ? "..." : st_name_show(st_names_at(names, quality->cycle[0]), shown));
 }
@@ -91,7 +91,8 @@ static int train(const embed_args *want, const st_edge_list *table, st_context *
     const st_status status = st_embedding_train(context, table->names.count, table->count, table->pairs, &options, points, quality);
     st_progress_hide(&progress);
     if (st_cli_interrupted()) return ST_CLI_INTERRUPTED;
-    return st_exit_status(name, status);
+    /* The options were checked before, so an invalid argument is a fault of the data, and no usage error. */
+    return st_exit_status(name, status) == ST_CLI_OK ? ST_CLI_OK : ST_CLI_FAILED;
 }
 
 static int create_context(const embed_args *want, st_context **context) {

@@ -63,8 +63,8 @@ typedef struct st_embedding_quality {
     int64_t cycle_length;          /* length of the first cycle found, or 0. Cycles do not prevent training */
     int64_t cycle[16];             /* the first nodes of that cycle */
     /*
-     * The number of nodes on any cycle. With direct_links, the nodes of a cycle are all ancestors of each other, so mean_rank and MAP count
-     * them as right in any order. If every link is given in both directions, any points score as perfect.
+     * The number of nodes on any cycle. With direct_links, the nodes of a cycle are all ancestors of each other, so the ranks and MAP leave
+     * out the pairs on a common cycle. If no other pair remains, as with links in both directions, training fails with ST_E_ARGUMENT.
      */
     int64_t nodes_on_cycles;
 } st_embedding_quality;

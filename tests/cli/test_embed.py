@@ -102,7 +102,9 @@ def test_a_circle_is_named_and_placed():
 def test_all_nodes_on_cycles_are_counted():
     ring = [(f"n{node}", f"n{(node + step) % 9}") for node in range(9) for step in (1, -1)]
     done = run("embed", *QUICK, input=table([*ring, ("leaf", "n0"), ("n0", "root")]), check=0)
-    assert "9 nodes are on cycles, such as n" in done.err and "rank and MAP count them as right" in done.err
+    assert "9 nodes are on cycles, such as n" in done.err and "rank and MAP leave out the pairs among them" in done.err
+    failed = run("embed", *QUICK, input=table(ring), check=1)
+    assert "every link is on a cycle" in failed.err and not failed.out
 
 
 def test_held_out_pairs():

@@ -4,8 +4,8 @@
 Inputs are arrays of any library, and results have the library of the input. Functions without an array input return a Tensor. An invalid
 argument raises ValueError. A value that is not finite or is out of bounds raises spiraltorch.Error.
 
-A matrix may also be flat, or have its axes split. Any other shape of the right size, such as the transposed one, gives an ArgumentWarning.
-So do Booleans and fractions as row indices.
+A matrix may also be flat, or have its axes split. Any other shape of the right size, such as the transposed one, is invalid.
+So are Booleans and fractions as row indices.
 """
 from __future__ import annotations
 
@@ -16,11 +16,9 @@ import typing
 
 from . import _engine
 from ._core.dtypes import ArrayLike, numpy
-from ._core.errors import ArgumentWarning, warn_caller
 from ._core.masks import unmasked_array
 from ._core.untracked import untracked_number
 from ._hyperbolic.arguments import alike, as_array, check_shape, curvature_of, elements, matrix_elements, row_indices
-from ._search.precision import PrecisionWarning
 from ._tensor.ops import _wrap
 from ._tensor.tensor import Tensor
 
@@ -208,7 +206,7 @@ class Hypergrad:
 class Solution(typing.NamedTuple):
     """The result of conjugate_gradient. residual is |b - A x| / |b|, recomputed from x; converged says if it meets the tolerance.
 
-    Both describe x in float64. If x is then rounded to float32, and that adds over 1e-5, residual describes the rounded x.
+    Both describe x in float64. If x is then rounded to float32, and that adds over 1e-5 to the residual, both describe the rounded x.
     """
 
     x: typing.Any
@@ -221,7 +219,7 @@ class _LinearMap:
     """A matrix or a function, which the engine calls with the memory of two vectors of `size` doubles."""
 
     def __init__(self, given: typing.Any, name: str, size: int) -> None:
-        self._name, self._size, self._has_warned = name, size, False
+        self._name, self._size = name, size
         self._function = given
         if not callable(given):
             table = elements(given, name, "float64")
@@ -232,10 +230,8 @@ class _LinearMap:
     def __call__(self, source: typing.Any, to: typing.Any) -> None:
         vector = numpy.frombuffer(source).copy()  # the function may keep its argument, but `source` is valid only during this call
         product = elements(self._function(vector), self._name, "float64")
-        if product.size == 1 < self._size and not self._has_warned:
-            self._has_warned = True
-            warn_caller(f"{self._name}: the function returned one number, which is used for all elements; return a vector of shape "
-                        f"({self._size},)", ArgumentWarning)
+        if product.size == 1 < self._size:
+            raise ValueError(f"{self._name}: the function returned one number; return a vector of shape ({self._size},)")
         numpy.frombuffer(to)[:] = product
 
 
@@ -260,8 +256,7 @@ def conjugate_gradient(matrix: object, b: ArrayLike, x: typing.Any = None, *, to
     preconditioner: an approximate inverse of A, as a matrix or a function.
 
     Returns a Solution. Unless b has a 64-bit dtype or is a list of Python numbers, its x is rounded to float32. If that adds over 1e-5 to
-    the residual, the Solution has the residual of the rounded x, and a PrecisionWarning asks for a float64 b. `converged` stays as it was
-    before rounding.
+    the residual, `residual` and `converged` describe the rounded x. For an ill-conditioned A, pass b as float64.
 
     Raises ValueError if A is not positive definite. Method: R. Barrett and others, Templates for the Solution of Linear Systems, 1994.
 
@@ -282,10 +277,7 @@ def conjugate_gradient(matrix: object, b: ArrayLike, x: typing.Any = None, *, to
     rounded = found.astype(elements(b).dtype)
     rounded_residual = residual if numpy.array_equal(rounded, found) else _residual(multiply, target, rounded)
     if rounded_residual > residual + _HARMLESS_ROUNDING:
-        residual = rounded_residual
-        # The text names no result, so that Python shows it only once for a loop.
-        warn_caller(f"b: is not float64, so x is rounded to float32, which adds over {_HARMLESS_ROUNDING} to its residual; pass b as "
-                    "float64", PrecisionWarning)
+        residual, converged = rounded_residual, rounded_residual <= tolerance
     return Solution(alike(b, rounded), iterations, residual, converged)
 
 

@@ -136,13 +136,23 @@ static void balance(st_hierarchy *of) {
     }
 }
 
+int64_t st_hierarchy_first_ranked(const st_hierarchy *of) {
+    for (int64_t node = 0; node < of->nodes; node++)
+        for (int64_t i = of->above_start[node]; i < of->above_start[node + 1]; i++)
+            if (st_hierarchy_ranks_pair(of, node, of->above[i])) return node;
+    return -1;
+}
+
 st_status st_hierarchy_read(st_context *context, int64_t nodes, int64_t pair_count, const st_embedding_pair *pairs,
                             const st_embedding_options *options, uint64_t most_bytes, st_hierarchy *hierarchy) {
     int weighted = 0;
     *hierarchy = (st_hierarchy){.blocks = {.host = &st_resources_of(context)->host}, .nodes = nodes};
     st_status status = check_pairs(nodes, pair_count, pairs, &weighted);
     if (status == ST_OK) status = take_pairs(context, pair_count, pairs, weighted, hierarchy);
-    if (status == ST_OK) status = st_hierarchy_find_cycle(hierarchy);
+    if (status == ST_OK) status = st_hierarchy_find_cycle(hierarchy, options->direct_links);
+    if (status == ST_OK && hierarchy->component != NULL && st_hierarchy_first_ranked(hierarchy) < 0)
+        status =
+            st_fail(ST_E_ARGUMENT, "pairs: every link is on a cycle, so there is no hierarchy; give each link only from child to parent");
     if (status == ST_OK && options->direct_links) status = st_hierarchy_close(hierarchy, most_bytes);
     if (status != ST_OK) return status;
     hold_out(hierarchy, options->held_out, options->seed);

@@ -39,6 +39,25 @@ typedef struct rank_sums {
 } rank_sums;
 
 /*
+ * Adds the average precision of one list to *sums, unless all its `count` ranks are 0, which marks a pair that is left out. A rank is 1 +
+ * the number of closer nodes that are no ancestors.
+ */
+static void add_precision(const int64_t *ranks, int64_t count, rank_sums *sums) {
+    double precision = 0;
+    int64_t ranked = 0;
+    for (int64_t i = 0; i < count; i++) {
+        if (ranks[i] == 0) continue;
+        int64_t position = 0;
+        for (int64_t j = 0; j < count; j++) position += ranks[j] > 0 && (ranks[j] < ranks[i] || (ranks[j] == ranks[i] && j <= i));
+        precision += (double)position / (double)(position + ranks[i] - 1);
+        ranked++;
+    }
+    if (ranked == 0) return;
+    sums->precisions += precision / (double)ranked;
+    sums->lists++;
+}
+
+/*
  * Adds to *sums the ranks of the ancestors of `count` nodes: first, first + stride, and so on. Each node gets a list of itself and its
  * ancestors. The lists need no negatives, because st_ranking_ranks compares with all points.
  */
@@ -63,28 +82,37 @@ static st_status add_ranks(st_context *context, const st_hierarchy *of, double c
     const st_ranking_lists lists = {sizeof lists, count, starts, positives, rows};
     if (status == ST_OK) status = st_ranking_ranks(context, points, curvature, &lists, ranks, &ranked);
     for (int64_t i = 0; i < count && status == ST_OK; i++) {
+        const int64_t node = rows[starts[i]];
+        int64_t *const list = ranks + starts[i] + 1;
         for (int64_t j = 0; j < positives[i]; j++) {
-            const int is_held = j >= of->learned[first + i * stride];
-            sums->ranks[is_held] += (double)ranks[starts[i] + 1 + j];
-            sums->pairs[is_held]++;
+            const int is_held = j >= of->learned[node];
+            if (!st_hierarchy_ranks_pair(of, node, rows[starts[i] + 1 + j])) list[j] = 0;
+            sums->ranks[is_held] += (double)list[j];
+            sums->pairs[is_held] += list[j] > 0;
         }
+        if (of->component != NULL) add_precision(list, positives[i], sums);
     }
-    sums->precisions += ranked.mean_average_precision * (double)lists_with_pairs;
-    sums->lists += lists_with_pairs;
+    if (of->component == NULL) {
+        sums->precisions += ranked.mean_average_precision * (double)lists_with_pairs;
+        sums->lists += lists_with_pairs;
+    }
     st_blocks_release(&own);
     return status;
 }
 
 static st_status measure_ranks(st_context *context, const st_hierarchy *of, const st_embedding_options *options, const st_tensor *points,
                                st_embedding_quality *quality) {
-    const int64_t stride = stride_for(of->nodes, MOST_RANKED), count = (of->nodes + stride - 1) / stride, part = part_for(of->nodes);
+    const int64_t stride = stride_for(of->nodes, MOST_RANKED), part = part_for(of->nodes);
+    /* If most pairs are on cycles, a sample must not miss all others. */
+    const int64_t first = of->component != NULL ? st_hierarchy_first_ranked(of) % stride : 0;
+    const int64_t count = (of->nodes - first + stride - 1) / stride;
     rank_sums sums = {{0}, 0, {0}, 0};
     st_status status = ST_OK;
     for (int64_t done = 0; done < count && status == ST_OK; done += part) {
         status = st_embedding_ask(options);
         if (status == ST_OK)
-            status =
-                add_ranks(context, of, options->curvature, points, done * stride, stride, count - done < part ? count - done : part, &sums);
+            status = add_ranks(context, of, options->curvature, points, first + done * stride, stride,
+                               count - done < part ? count - done : part, &sums);
     }
     quality->mean_rank = sums.pairs[0] > 0 ? sums.ranks[0] / (double)sums.pairs[0] : 1;
     quality->held_out_rank = sums.pairs[1] > 0 ? sums.ranks[1] / (double)sums.pairs[1] : 0;

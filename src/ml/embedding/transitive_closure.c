@@ -18,7 +18,7 @@ typedef struct walk {
  * its component has other nodes, since self-loops were removed.
  */
 typedef struct component_search {
-    int64_t *position;  /* 1 + the node's index in `open`; 0 before it is visited, and -1 once its component is complete */
+    int64_t *position;  /* 1 + the node's index in `open`; 0 before it is visited; once its component is complete, -1 - its root */
     int64_t *lowest;    /* the lowest position that the node is known to reach */
     int64_t *next_link; /* an index in `above` */
     int64_t *path;      /* from the search's root to the current node */
@@ -43,7 +43,7 @@ static int64_t leave(component_search *search) {
     }
 
     const int64_t size = search->open_count - search->position[node] + 1;
-    for (int64_t i = 0; i < size; i++) search->position[search->open[--search->open_count]] = -1;
+    for (int64_t i = 0; i < size; i++) search->position[search->open[--search->open_count]] = -1 - node;
     return size;
 }
 
@@ -96,7 +96,14 @@ static void name_cycle(st_hierarchy *of, int64_t member, const walk *way) {
         if (place < (int64_t)(sizeof of->cycle / sizeof *of->cycle)) of->cycle[place] = node;
 }
 
-st_status st_hierarchy_find_cycle(st_hierarchy *of) {
+static st_status keep_components(st_hierarchy *of, const component_search *search) {
+    of->component = st_blocks_take(&of->blocks, of->nodes, sizeof *of->component);
+    if (of->component == NULL) return st_fail(ST_E_MEMORY, "no memory for the cycles among %lld nodes", (long long)of->nodes);
+    memcpy(of->component, search->position, (size_t)of->nodes * sizeof *of->component);
+    return ST_OK;
+}
+
+st_status st_hierarchy_find_cycle(st_hierarchy *of, int has_direct_links) {
     st_blocks own = {.host = of->blocks.host};
     component_search search = {.position = st_blocks_take(&own, of->nodes, sizeof(int64_t)),
                                .lowest = st_blocks_take(&own, of->nodes, sizeof(int64_t)),
@@ -108,6 +115,7 @@ st_status st_hierarchy_find_cycle(st_hierarchy *of) {
         status = st_fail(ST_E_MEMORY, "no memory to look for cycles among %lld nodes", (long long)of->nodes);
     } else {
         const int64_t member = count_nodes_on_cycles(of, &search);
+        if (member >= 0 && has_direct_links) status = keep_components(of, &search);
 
         /* The second search reuses the memory of the first. */
         const walk way = {of->above_start, of->above, .seen = search.position, .queue = search.open, .met_from = search.path};

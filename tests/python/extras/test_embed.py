@@ -140,8 +140,25 @@ def test_what_is_left_out_is_said():
 
 def test_all_nodes_on_cycles_are_counted():
     ring = [(node, (node + step) % 9) for node in range(9) for step in (1, -1)]
-    with pytest.warns(UserWarning, match="^9 nodes are on cycles, such as 0 -> 1 -> 0; .* rank and MAP count them as right"):
+    with pytest.warns(UserWarning, match="^9 nodes are on cycles, such as 0 -> 1 -> 0; .* rank and MAP leave out the pairs among them"):
         assert 0 < st.embed([*ring, ("leaf", 0), (0, "root")], **QUICK).map <= 1
+    with pytest.raises(ValueError, match="^pairs: every link is on a cycle.*only from child to parent"):
+        st.embed(ring, **QUICK)
+
+
+@pytest.mark.filterwarnings("ignore:.* on cycles")
+def test_rank_and_map_leave_out_pairs_on_a_common_cycle():
+    links = [(0, 1), (1, 2), (2, 0), (2, 3), (3, 4), (4, 3), (4, 5), (6, 0), (7, 5), (8, 7), (9, 7), (10, 5)]
+    above = {0: {3, 4, 5}, 1: {3, 4, 5}, 2: {3, 4, 5}, 3: {5}, 4: {5}, 6: set(range(6)), 7: {5}, 8: {5, 7}, 9: {5, 7}, 10: {5}}
+    found, ranks, precisions = st.embed(links, epochs=1), [], []
+    for node, ancestors in above.items():
+        cycle = next((each for each in ({0, 1, 2}, {3, 4}) if node in each), {node})
+        order = sorted(set(range(11)) - cycle, key=lambda other, node=node: found.distance(node, other))
+        positions = [position for position, other in enumerate(order, 1) if other in ancestors]
+        ranks += [position - hits for hits, position in enumerate(positions)]
+        precisions.append(sum(hits / position for hits, position in enumerate(positions, 1)) / len(positions))
+    assert found.rank == pytest.approx(sum(ranks) / len(ranks)) and found.rank > 1
+    assert found.map == pytest.approx(sum(precisions) / len(precisions))
 
 
 @pytest.mark.parametrize("name", ["spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
@@ -158,14 +175,13 @@ def test_tensors_are_named_by_value(name, both_semantics):
 
 
 @pytest.mark.parametrize("name", ["spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
-def test_tensors_that_are_compared_by_identity_warn(name, both_semantics):
+def test_tensors_that_are_compared_by_identity_are_rejected(name, both_semantics):
     library = pytest.importorskip(name)
     tensor = library.tensor([(1, 0), (2, 0)], dtype=library.int64)
     columns = zip(tensor[:, :1], tensor[:, 1:], strict=True)
     for given in (columns, {1: tensor[0, 1:], 2: tensor[1, 1:]}, [((child, "a"), (parent, "a")) for child, parent in tensor]):
-        with pytest.warns(st.ArgumentWarning, match="^pairs: .* equal values become different nodes") as caught:
-            assert len(st.embed(given, **QUICK)) == 4
-        assert [each.filename for each in caught] == [__file__]
+        with pytest.raises(ValueError, match="^pairs: .* equal values would become different nodes"):
+            st.embed(given, **QUICK)
 
 
 @pytest.mark.filterwarnings("error")

@@ -89,7 +89,7 @@ def test_arrays_of_the_callers_library_come_back():
     (lambda: zspace.Topos(saturation=-1), ValueError, "saturation"),
     (lambda: zspace.Topos(max_depth=3).allows(4), st.Error, "recursion"),
     (lambda: zspace.conjugate_gradient([[1.0, 0.0], [0.0, -1.0]], [1.0, 1.0]), ValueError, "positive definite"),
-    (lambda: zspace.conjugate_gradient(lambda v: v[:1], [1.0, 1.0, 1.0, 2.0], preconditioner=lambda v: 1 / 0), ZeroDivisionError,
+    (lambda: zspace.conjugate_gradient(lambda v: 2 * v, [1.0, 1.0, 1.0, 2.0], preconditioner=lambda v: 1 / 0), ZeroDivisionError,
      "division by zero"),
     (lambda: zspace.ranking_loss([[0.1]], [(0, [3], [0])]), ValueError, "3"),
     (lambda: zspace.FractalScheduler(0, 1, 1), ValueError, "capacity"),

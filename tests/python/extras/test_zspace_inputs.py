@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Z-space warns of arguments that it reads otherwise than they were probably meant: shapes, row indices, and dtypes that round."""
+"""Z-space rejects shapes and row indices that have no right reading, and reports a solution that rounding spoils."""
 import numpy
 import pytest
 
@@ -41,14 +41,13 @@ MATRIX_CALLS = [
 
 
 @pytest.mark.parametrize("name, call", MATRIX_CALLS)
-def test_shapes_that_mix_up_rows_warn_and_keep_their_result(name, call):
+def test_shapes_that_mix_up_rows_are_rejected(name, call):
     expected = call(POINTS)
     for shape in ((24,), (1, 24), (24, 1), (1, 6, 4), (2, 3, 4), (6, 2, 2), (6, 4, 1)):
         assert call(NUMBERS.reshape(shape)) == expected
     for shape in ((4, 6), (3, 8), (12, 2), (4, 3, 2), (1, 4, 6)):
-        with pytest.warns(st.ArgumentWarning, match=rf"^{name}: has shape .* as \(6, 4\)") as caught:
-            assert call(NUMBERS.reshape(shape)) == expected
-        assert [each.filename for each in caught] == [__file__]
+        with pytest.raises(ValueError, match=rf"^{name}: has shape .* expected \(6, 4\). Transpose it"):
+            call(NUMBERS.reshape(shape))
     with pytest.raises(ValueError, match=rf"^{name}: has shape \(4, 5\); expected \(6, 4\)"):
         call(numpy.zeros((4, 5), "float32"))
 
@@ -57,8 +56,8 @@ def test_a_complex_wave_has_half_the_columns():
     wave = NUMBERS.view("complex64")
     for shape in ((12,), (12, 1), (6, 2), (6, 2, 1), (3, 2, 2)):
         assert accumulated("accumulate_wave", wave.reshape(shape)) == POINTS.tolist()
-    with pytest.warns(st.ArgumentWarning, match="^wave"):
-        assert accumulated("accumulate_wave", wave.reshape(2, 6)) == POINTS.tolist()
+    with pytest.raises(ValueError, match="^wave"):
+        accumulated("accumulate_wave", wave.reshape(2, 6))
 
 
 @pytest.mark.parametrize("library", ["spiraltorch", "torch"])
@@ -73,7 +72,7 @@ def test_gradients_follow_the_axes_of_their_rows():
     rows = numpy.arange(6).reshape(2, 3)
     for shape in ((2, 3, 4), (6, 4), (24,)):
         assert accumulated("accumulate_rows", rows, NUMBERS.reshape(shape)) == POINTS.tolist()
-    with pytest.warns(st.ArgumentWarning, match="^gradients"):
+    with pytest.raises(ValueError, match="^gradients"):
         accumulated("accumulate_rows", rows, NUMBERS.reshape(3, 2, 4))
 
 
@@ -88,25 +87,23 @@ INDEX_CALLS = [
 
 @pytest.mark.parametrize("name, call", INDEX_CALLS)
 @pytest.mark.parametrize("library", ["builtins", "numpy", "spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
-def test_masks_and_fractions_as_indices_warn_and_keep_their_result(name, call, library, both_semantics):
+def test_masks_and_fractions_as_indices_are_rejected(name, call, library, both_semantics):
     def convert(values):
         array, module = numpy.array(values), pytest.importorskip(library)
         return {"builtins": values, "numpy": array}[library] if library in ("builtins", "numpy") else module.from_numpy(array)
 
     expected = call([1, 0])
     assert call(convert([1, 0])) == call(convert([1.0, 0.0])) == expected
-    for values, text in (([True, False], "Booleans"), ([1.9, 0.0], "row indices with fractions")):
-        with pytest.warns(st.ArgumentWarning, match=f"^{name}: {text}") as caught:
-            assert call(convert(values)) == expected
-        assert [each.filename for each in caught] == [__file__]
+    for values, text in (([True, False], "Booleans"), ([1.9, 0.0], "row indices must not have fractions")):
+        with pytest.raises(ValueError, match=f"^{name}: {text}"):
+            call(convert(values))
 
 
 @pytest.mark.parametrize("name", ["matrix", "preconditioner"])
-def test_a_number_from_a_callback_warns_once(name):
+def test_a_number_from_a_callback_is_rejected(name):
     arguments = {"matrix": 2 * numpy.eye(2), name: numpy.sum}
-    with pytest.warns(st.ArgumentWarning, match=f"^{name}: the function returned one number") as caught:
-        assert conjugate_gradient(b=[1.0, 1.0], **arguments).x.tolist() == [0.5, 0.5]
-    assert [each.filename for each in caught] == [__file__]
+    with pytest.raises(ValueError, match=f"^{name}: the function returned one number"):
+        conjugate_gradient(b=[1.0, 1.0], **arguments)
     assert conjugate_gradient(lambda v: 2 * v[0], [1.0]).x.tolist() == [0.5]
 
 
@@ -125,12 +122,16 @@ def nearly_singular(eigenvalue):
 def test_rounding_that_matters_is_in_the_residual(dtype, eigenvalue):
     matrix, b = nearly_singular(eigenvalue), numpy.array([3, -1], dtype)
     exact = conjugate_gradient(matrix, b.astype("float64"))
-    with pytest.warns(st.PrecisionWarning, match="pass b as float64") as caught:
-        found = conjugate_gradient(matrix, b)
+    found = conjugate_gradient(matrix, b)
 
-    assert caught[0].filename == __file__ and found.converged
+    assert exact.converged and not found.converged
     assert found.x.dtype == "float32" and (found.x == exact.x.astype("float32")).all()
     assert found.residual == pytest.approx(true_residual(matrix, b, found.x)) and found.residual > 1e-5
+
+
+def test_rounding_within_the_tolerance_is_converged():
+    found = conjugate_gradient(nearly_singular(7e-4), numpy.array([3, -1], "float32"), tolerance=1e-3)
+    assert found.converged and 1e-5 < found.residual < 1e-3
 
 
 def test_ordinary_rounding_is_silent():
@@ -141,7 +142,7 @@ def test_ordinary_rounding_is_silent():
 
 
 def test_a_solution_beyond_float32_has_an_infinite_residual():
-    with numpy.errstate(over="ignore"), pytest.warns(st.PrecisionWarning):
+    with numpy.errstate(over="ignore"):
         assert conjugate_gradient(1e-40 * numpy.eye(2), numpy.ones(2, "float32")).residual == numpy.inf
 
 

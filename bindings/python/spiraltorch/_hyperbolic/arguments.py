@@ -11,7 +11,6 @@ import typing
 from .. import _engine
 from .._core.downloads import warn_of_download
 from .._core.dtypes import ArrayLike, float32, float64, numpy
-from .._core.errors import ArgumentWarning, warn_caller
 from .._core.grad_mode import tracks_grad
 from .._core.masks import unmasked_array
 from .._core.untracked import untracked_array, untracked_number
@@ -57,7 +56,7 @@ def _boundaries(shape: tuple[int, ...]) -> set[int]:
 
 
 def check_shape(shape: tuple[int, ...], name: str, expected: tuple[int, ...]) -> None:
-    """Warn if reading an array in the expected shape scrambles its rows, as for a transposed one. Raises ValueError for another size."""
+    """Raise ValueError unless an array has the expected shape, or only merges or splits its axes."""
     if math.prod(shape) != math.prod(expected):
         raise ValueError(f"{name}: has shape {shape}; expected {expected}")
     if shape == expected or 0 in shape:
@@ -66,8 +65,7 @@ def check_shape(shape: tuple[int, ...], name: str, expected: tuple[int, ...]) ->
     own, wanted = _boundaries(shape), _boundaries(expected)
     only_merges_or_splits_axes = own <= wanted or own >= wanted
     if not only_merges_or_splits_axes:
-        warn_caller(f"{name}: has shape {shape}, but is read in row-major order as {expected}, which mixes up its rows; transpose it, or "
-                    "reshape it if that is intended", ArgumentWarning)
+        raise ValueError(f"{name}: has shape {shape}; expected {expected}. Transpose it, or reshape it if its elements are in that order")
 
 
 def matrix_elements(x: typing.Any, name: str, shape: tuple[int, ...]) -> typing.Any:
@@ -78,12 +76,12 @@ def matrix_elements(x: typing.Any, name: str, shape: tuple[int, ...]) -> typing.
 
 
 def row_indices(x: typing.Any, name: str) -> typing.Any:
-    """Return row indices as an int64 array. Warns of a Boolean mask, and of fractions."""
+    """Return row indices as an int64 array. Raises ValueError for a Boolean mask, and for fractions."""
     array = _numbers(x, name)
     if array.dtype.kind == "b" and array.size > 0:
-        warn_caller(f"{name}: Booleans are read as the row indices 0 and 1; for a mask, pass numpy.flatnonzero(mask)", ArgumentWarning)
-    elif array.dtype.kind == "f" and (array != numpy.trunc(array)).any():
-        warn_caller(f"{name}: row indices with fractions are truncated; pass integers", ArgumentWarning)
+        raise ValueError(f"{name}: Booleans are not row indices; for a mask, pass numpy.flatnonzero(mask)")
+    if array.dtype.kind == "f" and (array != numpy.trunc(array)).any():
+        raise ValueError(f"{name}: row indices must not have fractions; pass integers")
     return elements(array, name, "int64")
 
 

@@ -7,7 +7,6 @@ import os
 import sys
 
 from .. import _engine
-from .._core.errors import ArgumentWarning, warn_caller
 from .._core.exports import set_module
 from ..tuning import Bar
 
@@ -90,8 +89,8 @@ def _number(pairs: object) -> tuple[list[Any], array.array[int], int, int]:
             links.append(numbers.setdefault(parent, len(numbers)))
 
     if any(map(_holds_array, numbers)):
-        warn_caller("pairs: a name is a tensor with axes, or a tuple that holds a tensor, so equal values become different nodes; convert "
-                    "it with item() or tolist()", ArgumentWarning)
+        raise ValueError("pairs: a name is a tensor with axes, or a tuple that holds a tensor, so equal values would become different "
+                         "nodes; convert it with item() or tolist()")
     return list(numbers), links, missing, selfs
 
 
@@ -107,7 +106,7 @@ def _warn(names: list[Any], missing: int, selfs: int, found: dict[str, Any]) -> 
         cycle = " -> ".join([*members, last])
         verb = "form a cycle:" if found["nodes_on_cycles"] == found["cycle_length"] else "are on cycles, such as"
         said.append(f"{found['nodes_on_cycles']} nodes {verb} {cycle}; all were embedded, but as ancestors of each other, so rank and MAP "
-                    "count them as right in any order; give each link only from child to parent")
+                    "leave out the pairs among them; give each link only from child to parent")
     if said:
         import warnings
 
@@ -267,8 +266,8 @@ def embed(pairs: object, dim: int = 5, *, epochs: int = 300, seed: int = 1, test
 
     pairs: the (child, parent) relation: an iterable of pairs, an (n, 2) array or tensor, a dict from child to parent or list of parents, a
         two-column pandas or polars DataFrame, or a networkx DiGraph. Names are any hashable values, and a 0-d tensor stands for its value.
-        Any other tensor in a name is compared by identity, with an ArgumentWarning. Ancestors are derived from the parents. A graph's edges
-        should point from child to parent, but those of a tree are reversed if necessary.
+        A name may hold no other tensor. Ancestors are derived from the parents. A graph's edges should point from child to parent, but
+        those of a tree are reversed if necessary.
     dim: the number of dimensions.
     epochs: the number of passes over the nodes.
     seed: the random seed. The same seed gives bit-identical results for any number of threads.
@@ -276,7 +275,8 @@ def embed(pairs: object, dim: int = 5, *, epochs: int = 300, seed: int = 1, test
     progress: whether to show a progress bar. None shows one on a terminal.
 
     Returns an Embedding. Pairs with a missing name and self-loops are skipped with a warning. Nodes on cycles are embedded, with a
-    warning that the metrics count them as right. Raises ValueError for an invalid argument, and KeyboardInterrupt on Ctrl-C.
+    warning, and rank and MAP leave out the pairs on a common cycle. Raises ValueError if no other pair remains or an argument is invalid,
+    and KeyboardInterrupt on Ctrl-C.
 
     >>> import spiraltorch
     >>> e = spiraltorch.embed([("dog", "mammal"), ("cat", "mammal"), ("mammal", "animal"), ("trout", "fish"), ("fish", "animal")])
