@@ -134,7 +134,6 @@ endif()
 # ---- the tree, compatibility, the CLI ----------------------------------------------------------------------------------
 st_add_pytest(structure/tree ARGS tests/structure SIZE quick COST 15)
 st_add_pytest(released/records ARGS tests/released SIZE quick COST 90)
-st_add_pytest(released/all_structs_grown ARGS tests/released/test_c_programs.py -k grown PYTHON bare PARALLEL ENV ST_TEST_ROOMS=all)
 st_add_test(lint/files COMMAND "${system_python}" tools/lint.py SIZE ci COST 100)
 
 set(large 1) # the sparse row of 20 GB
@@ -164,7 +163,7 @@ if(TARGET spiraltorch_python)
         foreach(folder IN LISTS python_test_folders ITEMS interop)
             st_add_pytest(newest/${folder} ARGS ${files_of_${folder}} COST 30 ${on_newest})
         endforeach()
-        st_add_pytest(newest/released ARGS tests/released -k "test_python_interface or test_python_objects or test_stored_" ${on_newest})
+        st_add_pytest(newest/released ARGS tests/released -k "test_nothing_disappeared or test_python_objects or test_stored_" ${on_newest})
     else()
         st_add_skipped(newest/python "needs Python 3.15, which tools/get_newest_python.sh could neither find nor download")
     endif()

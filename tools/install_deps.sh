@@ -15,7 +15,7 @@ need_build_tools || exit 1
 try_packages g++ pkgconf libjansson-dev libcmocka-dev python3 python3-numpy python3-pytest python3-pandas libopenblas-dev zlib1g-dev \
     git || exit 1
 # redis-tools includes the server, and unlike redis-server starts no service.
-need_packages libhiredis-dev redis-tools locales mandoc abigail-tools python3-venv python3-dev python3-pip libvulkan1 \
+need_packages libhiredis-dev redis-tools locales mandoc python3-venv python3-dev python3-pip libvulkan1 \
     mesa-vulkan-drivers || echo "The tests that need these packages will be skipped."
 [ $# -gt 0 ] || exit 0
 

@@ -61,7 +61,7 @@ def unchanged_since_release() -> set[str]:
     # The first commit of a shallow clone appears to add every file, including the record.
     if git("rev-parse", "--is-shallow-repository").strip() == "true":
         return set()
-    commit = git("log", "-1", "--format=%H", "--", "tests/released/*/SHA256SUMS").strip()
+    commit = git("log", "-1", "--format=%H", "--diff-filter=A", "--", "tests/released/[0-9]*/SHA256SUMS").strip()
     if not commit:
         return set()
 

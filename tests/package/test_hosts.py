@@ -72,7 +72,7 @@ def test_other_standards(library_folder, tmp_path, compiler):
 
 def test_threads_with_small_stacks(library_folder, tmp_path):
     """As games and servers give them to their threads, in the numbers that they have."""
-    first = ROOT / "tests/released/1/program"
+    first = HOSTS / "program"
     flags = run(["pkg-config", "--cflags", "--libs", "spiraltorch"], PKG_CONFIG_PATH=library_folder / "pkgconfig")
     sources = [file for file in sorted(first.glob("*.c")) if file.name != "main.c"]
     run(["cc", "-std=c17", f"-I{first}", HOSTS / "small_stacks.c", *sources, *shlex.split(flags), "-lm", "-pthread",

@@ -3,7 +3,6 @@
 import ctypes
 import json
 import os
-import re
 import shutil
 import subprocess
 from pathlib import Path
@@ -11,7 +10,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 RELEASED = Path(__file__).resolve().parent / "1"
 # The releases that record.py wrote, the oldest first.
-RECORDED = sorted((path.parent for path in RELEASED.parent.glob("*/symbols.txt")), key=lambda release: int(release.name))
+RECORDED = sorted((path.parent for path in RELEASED.parent.glob("*/objects.json")), key=lambda release: int(release.name))
 BUILD = Path(os.environ.get("ST_BUILD", str(ROOT / "build/release")))
 PROGRAM = Path(os.environ.get("SPIRALTORCH", str(BUILD / "spiraltorch")))
 LIBRARY = BUILD / "libspiraltorch.so"
@@ -59,25 +58,6 @@ def said(state, *words):
 
 def answer(state, *words):
     return json.loads(said(state, *words, "--json"))
-
-
-def options_of(page):
-    """The options of a help page, each with the name of its value: "-k, --k K"."""
-    return re.findall(r"^ {2,6}((?:-\w, )?--[\w-]+(?: \S+)?)(?=  |$)", page, re.M)
-
-
-def described(library, headers, description):
-    """Writes what a library offers: functions and the types of public headers, without places in files."""
-    subprocess.run(["abidw", "--no-corpus-path", "--no-comp-dir-path", "--no-show-locs", "--no-parameter-names", "--no-elf-needed",
-                    "--drop-private-types", "--exported-interfaces-only", "--drop-undefined-syms", "--headers-dir", str(headers),
-                    "--out-file", str(description), str(library)], check=True, timeout=120)
-    return description
-
-
-def exported(library):
-    """The functions of a shared library, each with its symbol version."""
-    listed = subprocess.run(["nm", "--dynamic", "--defined-only", str(library)], capture_output=True, text=True, check=True, timeout=60)
-    return dict(re.findall(r" T (\w+)@@(\w+)$", listed.stdout, re.M))
 
 
 class Patch(ctypes.Structure):

@@ -92,8 +92,7 @@ SAMPLES = {
     **family("models", MODELS, "it(st.tensor([[3, 5, 2]]))", "filled({}).eval()"),
     **family("nn.utils.prune", "CustomFromMask(st.tensor([[1, 0], [0, 1]])); Identity(); L1Unstructured(1); LnStructured(1, 2, 0); "
              "RandomStructured(1, 0); RandomUnstructured(1)", "it.compute_mask(grid(2, 2), st.ones(2, 2)).sum()"),
-    **{name: (f"st.{name}('text')", "str(it)") for name in
-       ("accelerator.FallbackWarning", "bilevel.ConvergenceWarning", "cuda.OutOfMemoryError", "linalg.LinAlgError")},
+    **{name: (f"st.{name}('text')", "str(it)") for name in ("cuda.OutOfMemoryError", "linalg.LinAlgError")},
     "narrow_tensors": (", ".join(f"st.{name}([1, 2])" for name in TYPES), "[(str(each.dtype), each) for each in it]"),
     "Tensor.bfloat16": ("grid(2, 2).bfloat16()", "str(it.dtype), it.float()"),
     "Tensor.complex64": ("st.complex(grid(2), grid(2) ** 2)", "it.real, it.imag"),

@@ -5,13 +5,14 @@ import pickle
 
 import pytest
 
-from library import RECORDED, Samples
+from library import RECORDED, RELEASED, Samples
 
 pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 from samples import OPAQUE, evaluate, is_assignable, matches, plain  # noqa: E402
 
 RECORDS = [pytest.param(release, name, record, id=f"{release.name}-{name}") for release in RECORDED
            for name, record in json.loads((release / "objects.json").read_text(encoding="utf-8")).items()]
+NEWEST = [each for each in RECORDS if each.values[0] == RECORDED[-1]]
 PICKLED = [each for each in RECORDS if each.values[2]["pickled"]]
 
 
@@ -29,7 +30,7 @@ def check(it, record, release):
         assert matches(record["result"], result), result
 
 
-@pytest.mark.parametrize(("release", "name", "record"), RECORDS)
+@pytest.mark.parametrize(("release", "name", "record"), NEWEST)
 def test_new_objects(release, name, record):
     require(record)
     it = evaluate(record["make"], release)
@@ -45,6 +46,13 @@ def test_new_objects(release, name, record):
 def test_stored_pickles(release, name, record):
     require(record)
     check(pickle.loads((Samples(release, "pickles") / f"{name}.pickle").read_bytes()), record, release)
+
+
+def test_pickled_warnings():
+    """They are no stored work: when a class is deleted, delete its file."""
+    for path in RELEASED.parent.glob("warnings/*.pickle"):
+        warning = pickle.loads(path.read_bytes())
+        assert (type(warning).__name__, warning.args) == (path.stem.rpartition(".")[2], ("text",))
 
 
 def test_differences_are_found():

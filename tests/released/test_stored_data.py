@@ -4,6 +4,7 @@ opened whole by this build, and used."""
 import ctypes
 import hashlib
 import json
+import re
 import shutil
 
 import numpy as np
@@ -66,6 +67,22 @@ def test_rules_say_what_they_said(state):
                 "Intel Xeon", rules) == RULES_SAY
 
 
+def test_rules_decide_for_gpus(state):
+    def verdict(*request):
+        return answer(state, "kdsl", "eval", *request, RELEASED / "heur.kdsl")
+
+    assert verdict("--rows", 100, "--cols", 5000, "-k", 500, "--kind", "midk", "--dtype", "f16", "--caps", "wgpu:32,256")["hard"] == {
+        "mk": 1, "mkd": 1, "use_2ce": 1, "ch": 0, "tile": 512, "ctile": 512}
+    assert verdict("--rows", 8, "--cols", 65536, "-k", 64, "--caps", "cuda:32,1024", "--identity", "cuda NVIDIA") == {
+        "hard": {"mk": 2, "mkd": 4, "use_2ce": 1, "ch": 8192, "tile": 2048, "ctile": 1024},
+        "soft": [{"field": "mk", "value": 2, "weight": 0.25}, {"field": "tile", "value": 2048, "weight": 0.2}]}
+
+
+def test_formatting_changes_only_spaces_and_semicolons(state):
+    rules = RELEASED / "heur.kdsl"
+    assert re.sub(r"[\s;]", "", said(state, "kdsl", "fmt", rules)) == re.sub(r"[\s;]", "", rules.read_text(encoding="utf-8"))
+
+
 def test_rules_are_heard_in_plans(state):
     shutil.copy(RELEASED / "heur.kdsl", state / "heur.kdsl")
     plan = answer(state, "plan", "--kind", "topk", "--rows", 8, "--cols", 65536, "-k", 64, "--caps", "cpu:8,sg,2", "--threads", 2)
@@ -89,6 +106,12 @@ def test_the_table_is_read_whole(state):
     report = answer(state, "table", RELEASED / "tuner.json")
     assert (report["entries"], report["unknown_fields"], report["gaps"], report["overlaps"]) == (87, 0, [], [])
     assert [(device["entries"], device["kernel_hash"]) for device in report["devices"]] == [(87, "6234171a06641f03")]
+
+
+@needs_json
+def test_the_table_makes_a_header(state):
+    said(state, "table", RELEASED / "tuner.json", "--header", state / "choose.h", "--name", "mine")
+    assert "mine_choose" in (state / "choose.h").read_text(encoding="utf-8")
 
 
 @needs_json

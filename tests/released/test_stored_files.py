@@ -10,7 +10,7 @@ import subprocess
 import numpy as np
 import pytest
 
-from library import PROGRAM, RELEASED, Library, answer, own_environment
+from library import PROGRAM, RELEASED, Library, Samples, answer, own_environment
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 
@@ -97,8 +97,9 @@ def loaded(path):
 
 
 @pytest.mark.parametrize("name", ["weights.safetensors", "weights.npz", "weights.pt", "safetensors_named.pt"])
-def test_weights(name):
-    assert described(loaded(THIRD / name)) == described(WEIGHTS)
+def test_weights(name, tmp_path):
+    path = shutil.copyfile(Samples(THIRD.parent, "stored") / name, tmp_path / name)
+    assert described(loaded(path)) == described(WEIGHTS)
 
 
 @pytest.mark.parametrize("name", ["model.safetensors", "model.npz"])
@@ -197,7 +198,7 @@ def test_observations_of_release_2(tmp_path):
 
 
 @needs_json
-@pytest.mark.parametrize("folder", [SECOND, THIRD], ids=["2", "3"])
+@pytest.mark.parametrize("folder", [SECOND, THIRD, RELEASED.parent / "5/stored"], ids=["2", "3", "5"])
 def test_tuning_table_and_findings(folder, tmp_path):
     entries = json.loads((folder / "tuner.json").read_text(encoding="utf-8"))
     report = answer(tmp_path, "table", folder / "tuner.json")

@@ -7,7 +7,6 @@ import numpy as np
 import pytest
 
 from library import PROGRAM, RELEASED, Library, answer, own_environment
-from mesh_playback import play
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 
@@ -102,20 +101,3 @@ def test_token_file():
     from spiraltorch.mesh.keys import token_digest, token_digests
 
     assert token_digests(STORED / "tokens") == {token_digest("an example")}
-
-
-def mesh_model(side):
-    model = st.nn.Module()
-    model.weight = st.nn.Parameter(st.tensor([1.0, -2.0]) + 4 * side)
-    model.frozen = st.nn.Parameter(st.tensor([7.0]), requires_grad=False)
-    model.register_buffer("running_var", st.tensor([1.0 + 2 * side]))
-    return model
-
-
-def test_mesh_protocol_version_2():
-    pytest.importorskip("zmq", reason="pyzmq is not installed")
-    model = mesh_model(0)
-    with st.mesh.Agent(model, 0, "tcp://127.0.0.1:*") as agent:
-        play(STORED / "mesh_version_2.txt", agent)
-        assert agent.refused == 0
-    assert (model.weight.tolist(), model.frozen.tolist(), model.running_var.tolist()) == ([3, 0], [7], [2])

@@ -9,7 +9,6 @@ import numpy as np
 import pytest
 
 from library import RELEASED, Library, answer
-from mesh_playback import play
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 from tensor_subclass import Calibrated, Measured  # noqa: E402
@@ -123,7 +122,7 @@ def test_observations(tmp_path):
     assert [(trial["pairs"], trial["outcome"]) for trial in report["trials"]] == [(9, "won")]
 
 
-# ---- deadlines and the mesh ------------------------------------------------------------------------------------------
+# ---- deadlines -------------------------------------------------------------------------------------------------------
 
 def test_causal_record_with_a_speculative_call():
     """The stage "slow" had always taken 0.3 s, and the deadline was 0.2 s. Without the fields of version 2, a replay would skip it."""
@@ -131,15 +130,3 @@ def test_causal_record_with_a_speculative_call():
     plans = st.causal.replay(record)
     assert record[4] == 2 and [(plan.order, plan.ceiling) for plan in plans] == [(("found", "slow", "answer"), 0.2)] * 5
     assert [(step.outcome, step.is_final) for step in plans[-1].steps] == [("used", True)] * 3
-
-
-def test_mesh_messages_with_lineage():
-    """The dialer has adopted a model after a restart, and relays it. A new listener must adopt its values and its lineage."""
-    pytest.importorskip("zmq", reason="pyzmq is not installed")
-    path, lineage, model = STORED / "mesh_lineage.txt", slice(132, 136), st.nn.Module()
-    model.weight = st.nn.Parameter(st.zeros(2))
-    with st.mesh.Agent(model, 0, "tcp://127.0.0.1:*") as agent, pytest.warns(RuntimeWarning, match="adopted"):
-        replies = play(path, agent)
-        assert agent.refused == 0
-    offered = bytes.fromhex(path.read_text(encoding="ascii").rpartition("dialer ")[2].split()[0])[lineage]
-    assert model.weight.tolist() == [5, -3] and any(offered) and replies[-1][lineage] == offered

@@ -33,10 +33,10 @@ def test_listed_patterns_match_a_function() -> None:
 
 def test_a_listed_function_is_left_out_with_all_its_parameters() -> None:
     def collected(is_quick: str) -> str:
-        return subprocess.run([sys.executable, "-m", "pytest", "--collect-only", "--verbosity=-1", "tests/released/test_command_line.py"],
+        return subprocess.run([sys.executable, "-m", "pytest", "--collect-only", "--verbosity=-1", "tests/released/test_python_objects.py"],
                               cwd=ROOT, env=os.environ | {"ST_TEST_QUICK": is_quick}, capture_output=True, text=True, timeout=900).stdout
 
-    assert "::test_options[" in collected("0") and "::test_options[" not in collected("1")
+    assert "::test_stored_pickles[" in collected("0") and "::test_stored_pickles[" not in collected("1")
 
 
 def test_progress_is_printed_in_lines() -> None:

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * small_stacks.c - a host whose threads have stacks of 64 KB, those that it starts for the library as well as the one that calls it. Rows
- * are of many lengths, since the library has ways of its own for most. It brings the first release's functions (tests/released) along.
+ * are of many lengths, since the library has ways of its own for most. It also makes the calls in program/.
  */
 #define _GNU_SOURCE /* pthread_attr_setstacksize under -std=c17 */
 #include <pthread.h>

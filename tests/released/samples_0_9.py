@@ -1,4 +1,0 @@
-# SPDX-License-Identifier: AGPL-3.0-or-later
-"""Samples of the classes that version 0.9.0 added, in the format of samples.py. Only record.py reads them."""
-WARNINGS = ("DefaultsWarning", "GradientWarning", "TransactionWarning", "accelerator.DownloadWarning")
-SAMPLES = {name: (f"st.{name}('text')", "str(it)") for name in WARNINGS}
