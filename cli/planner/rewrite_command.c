@@ -286,7 +286,9 @@ static int show(const rewrite_args *want) {
         return st_sink_json_finish(name, &json);
     }
     if (to.shown == 0)
-        printf(want->history ? "the log has no events\n" : "no trials so far; run a program with ST_SELF_REWRITE=1 to collect some\n");
+        printf(want->history ? "the log has no events\n"
+                             : "no trials so far; run a program with ST_SELF_REWRITE=1 to collect some\n"
+                               "in C, its calls must pass a context from st_context_create, not NULL\n");
     if (rules && to.unused > 0)
         printf("\na winner has no rule if it was too slow on other kinds of data, if the program ended before that check,\n"
                "or if its rule was replaced or removed; --history lists the changes to the rules\n");
