@@ -86,16 +86,11 @@ if(ST_BUILD_SHARED)
     if(NOT APPLE)
         target_link_options(spiraltorch_shared PRIVATE
             "LINKER:--version-script=${export_map}" LINKER:--no-undefined LINKER:-Bsymbolic-functions)
-        if(NOT ST_BUILD_ML) # the map names the functions of src/ml too, which is an error for lld
-            include(CheckLinkerFlag)
-            check_linker_flag(C LINKER:--undefined-version ST_HAS_UNDEFINED_VERSION)
-            target_link_options(spiraltorch_shared PRIVATE $<$<BOOL:${ST_HAS_UNDEFINED_VERSION}>:LINKER:--undefined-version>)
-        endif()
     endif()
     target_link_options(spiraltorch_shared PRIVATE ${plain_arithmetic})
-    # Programs go on with every later library, so that the name they are linked with stays.
-    set_target_properties(spiraltorch_shared PROPERTIES
-        VERSION ${PROJECT_VERSION} SOVERSION 0 LINK_DEPENDS "${export_map}")
+    include(st_soname)
+    st_set_soname(spiraltorch_shared ${PROJECT_VERSION})
+    set_target_properties(spiraltorch_shared PROPERTIES LINK_DEPENDS "${export_map}")
 endif()
 foreach(library IN LISTS library_targets)
     string(REPLACE spiraltorch_ "" short "${library}")

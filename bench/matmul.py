@@ -61,7 +61,8 @@ class Library:
 
         class Options(ctypes.Structure):
             _fields_ = [("struct_size", ctypes.c_uint32), ("threads", ctypes.c_int32), ("host", ctypes.c_void_p),
-                        ("heuristics", ctypes.c_int32), ("cpu_disable", ctypes.c_char_p), ("wgpu_library", ctypes.c_char_p)]
+                        ("heuristics", ctypes.c_int32), ("cpu_disable", ctypes.c_char_p), ("wgpu_library", ctypes.c_char_p),
+                        *((name, ctypes.c_void_p) for name in ("cuda_library", "nvrtc_library", "user", "stops", "hip_library", "warnings"))]
 
         options = Options(ctypes.sizeof(Options), 1, None, 0, None, b"none")
         self.check(self.calls.st_context_create(ctypes.byref(options), ctypes.byref(self.context)))

@@ -79,14 +79,11 @@ st_status st_mpi_check_outputs(st_mpi_call *call) {
     return ST_OK;
 }
 
-/* Copies the caller's st_rank_buffers into *call. A caller built against an earlier release may pass a shorter struct. */
 static st_status read_buffers(st_mpi_call *call, const st_rank_buffers *buffers) {
-    const uint32_t released = offsetof(st_rank_buffers, workspace_size) + sizeof buffers->workspace_size;
     if (buffers == NULL) return st_mpi_fail(ST_E_ARGUMENT, "buffers is NULL");
-    if (buffers->struct_size < released)
+    if (buffers->struct_size != sizeof *buffers)
         return st_mpi_fail(ST_E_ARGUMENT, "buffers.struct_size is %u; set it to sizeof(st_rank_buffers)", buffers->struct_size);
-    memcpy(&call->buffers, buffers, buffers->struct_size < sizeof *buffers ? buffers->struct_size : sizeof *buffers);
-    call->buffers.struct_size = sizeof *buffers;
+    call->buffers = *buffers;
     /* The caller's workspace was sized for a single-process call, so it is not used. */
     call->buffers.workspace = NULL;
     call->buffers.workspace_size = 0;

@@ -47,7 +47,8 @@ class Vectors(ctypes.Structure):
 
 class Options(ctypes.Structure):
     """st_index_options of the same."""
-    _fields_ = [("struct_size", ctypes.c_uint32), ("metric", ctypes.c_int32), ("path", ctypes.c_char_p), ("checks", ctypes.c_int32)]
+    _fields_ = [("struct_size", ctypes.c_uint32), ("metric", ctypes.c_int32), ("path", ctypes.c_char_p), ("checks", ctypes.c_int32),
+                ("no_first_pass", ctypes.c_int64), ("creates", ctypes.c_int64), ("stops", ctypes.c_void_p), ("user", ctypes.c_void_p)]
 
 
 METRICS = ["l2", "dot", "cosine"]

@@ -54,7 +54,7 @@ class Plan(ctypes.Structure):
 
 class Trace(ctypes.Structure):
     _fields_ = (("struct_size", ctypes.c_uint32), ("keeps_kernel", ctypes.c_int32), ("counts", ctypes.c_int64 * 2),
-                ("texts", ctypes.c_char * 256))
+                ("texts", ctypes.c_char * 256), ("paths", ctypes.c_char * 1024))
 
 
 class Engine:

@@ -1,5 +1,10 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* spiraltorch.h - the stable public headers in one. */
+/*
+ * spiraltorch.h - all public headers in one.
+ *
+ * Each minor version has its own ABI, and its own SONAME: rebuild a program for each. A struct_size must be the sizeof of its struct.
+ * Source code that follows the documentation keeps working, unless the changelog gives an upgrade step.
+ */
 #ifndef SPIRALTORCH_SPIRALTORCH_H
 #define SPIRALTORCH_SPIRALTORCH_H
 

@@ -10,6 +10,7 @@ from project_paths import BUILD, ROOT  # noqa: F401 - test_package.py imports BU
 HERE = Path(__file__).resolve().parent
 VERSION = re.search(r"project\(spiraltorch VERSION ([0-9.]+)", (ROOT / "CMakeLists.txt").read_text(encoding="utf-8")).group(1)
 OUTSIDE = HERE / "outside/outside.c"
+SONAME = "libspiraltorch.so." + ".".join(VERSION.split(".")[:2])
 EXPECTED = f"largest: 5 at 4, 4 at 2\nsmallest: -1 at 1\nversion {VERSION}\n"
 
 

@@ -8,15 +8,15 @@ import subprocess
 from pathlib import Path
 
 import pytest
-from building import BUILD, EXPECTED, HERE, OUTSIDE, ROOT, VERSION, run
+from building import BUILD, EXPECTED, HERE, OUTSIDE, ROOT, SONAME, VERSION, run
 
 
 def test_what_is_installed(prefix, library_folder):
     public = {path.name for path in (ROOT / "include/spiraltorch").glob("*.h")}
     assert {path.name for path in (prefix / "include/spiraltorch").iterdir()} == public
     assert (library_folder / "libspiraltorch.a").is_file()
-    assert os.readlink(library_folder / "libspiraltorch.so") == "libspiraltorch.so.0"
-    assert os.readlink(library_folder / "libspiraltorch.so.0") == f"libspiraltorch.so.{VERSION}"
+    assert os.readlink(library_folder / "libspiraltorch.so") == SONAME
+    assert os.readlink(library_folder / SONAME) == f"libspiraltorch.so.{VERSION}"
     assert (prefix / "share/man/man1/spiraltorch.1").is_file()
     assert VERSION in run([prefix / "bin/spiraltorch", "version"])
 
@@ -42,7 +42,7 @@ def test_find_package(prefix, tmp_path):
     assert run([tmp_path / "outside_default"]) == EXPECTED
     assert run([tmp_path / "outside_static"]) == EXPECTED
     for kind, linked in (("default", True), ("static", False)):
-        assert ("libspiraltorch.so.0]" in run(["readelf", "--dynamic", tmp_path / f"outside_{kind}"])) == linked
+        assert (f"{SONAME}]" in run(["readelf", "--dynamic", tmp_path / f"outside_{kind}"])) == linked
 
 
 def test_without_a_shared_library_in_folders_of_their_own(tmp_path):

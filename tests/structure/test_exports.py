@@ -26,10 +26,10 @@ def declared():
 
 
 def exported(library):
-    """Symbols that others can link with, the version's own name left out."""
-    done = subprocess.run(["nm", "--dynamic", "--defined-only", "--without-symbol-versions", str(library)],
+    """Symbols that others can link with."""
+    done = subprocess.run(["nm", "--dynamic", "--defined-only", str(library)],
                           capture_output=True, text=True, check=True, timeout=900)
-    return {fields[2] for fields in map(str.split, done.stdout.splitlines()) if fields[1] != "A"}
+    return {fields[2] for fields in map(str.split, done.stdout.splitlines())}
 
 
 def needed(file):
@@ -46,10 +46,15 @@ def test_exports_are_the_public_functions():
 
 
 def test_the_library_needs_libc_and_libm_and_what_reads_json_and_redis():
-    libraries, names = needed(Path(BUILD) / "libspiraltorch.so")
+    libraries, _ = needed(Path(BUILD) / "libspiraltorch.so")
     libraries = {library for library in libraries if not re.fullmatch(r"libhiredis\.so\.[\d.]+", library)}
     assert libraries <= {"libc.so.6", "libm.so.6", "libjansson.so.4", "ld-linux-x86-64.so.2", "ld-linux-aarch64.so.1"}
-    assert names == ["libspiraltorch.so.0"]
+
+
+def test_the_soname_has_the_minor_version():
+    major, minor = re.search(r"project\(spiraltorch VERSION (\d+)\.(\d+)", (ROOT / "CMakeLists.txt").read_text(encoding="utf-8")).groups()
+    for library in [Path(BUILD) / "libspiraltorch.so", *Path(BUILD).glob("mpi/libspiraltorch_mpi.so")]:
+        assert needed(library)[1] == [f"{library.name}.{major}.{minor}"]
 
 
 @pytest.mark.parametrize("file", ["libspiraltorch.so", "spiraltorch"])

@@ -9,7 +9,7 @@
  *     status = st->topk(st->context, ST_F32, input, rows, cols, k, values, indices);
  *
  * The member `name` is the function st_name of the C API. The functions do not need the GIL, and set no Python exception. Later releases
- * only append members, so an extension keeps working with them.
+ * only append members, and keep the layouts of the structs that they take, so a compiled extension keeps working with them.
  */
 #ifndef SPIRALTORCH_PYTHON_H
 #define SPIRALTORCH_PYTHON_H

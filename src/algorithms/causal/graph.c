@@ -10,7 +10,7 @@
 #include "base/fork_detection.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 
 enum { MOST_THREADS = 1024 };
 
@@ -37,7 +37,7 @@ static st_status create(st_context *context, const st_causal_options *options, i
     if (causal == NULL) return st_fail(ST_E_ARGUMENT, "causal is NULL; give the address of a pointer");
     *causal = NULL;
     st_causal_options_init(&own);
-    if (options != NULL && options->struct_size != sizeof own) return st_fail(ST_E_ARGUMENT, "options: begin with st_causal_options_init");
+    if (options != NULL && ST_CHECK_INITIALIZED(st_causal_options, options, "options") != ST_OK) return ST_E_ARGUMENT;
     if (options != NULL) own = *options;
     if (own.threads < 1 || own.threads > MOST_THREADS)
         return st_fail(ST_E_ARGUMENT, "threads: %d; give 1 to %d", own.threads, MOST_THREADS);
@@ -186,7 +186,7 @@ static st_status append(st_causal *causal, const st_causal_stage *given) {
 st_status st_causal_add(st_causal *causal, const st_causal_stage *stage, int32_t *number) {
     ST_PLAIN_FLOATS;
     if (causal == NULL || stage == NULL) return st_fail(ST_E_ARGUMENT, "causal or stage is NULL");
-    if (stage->struct_size != sizeof *stage) return st_fail(ST_E_ARGUMENT, "stage: begin with st_causal_stage_init");
+    if (ST_CHECK_INITIALIZED(st_causal_stage, stage, "stage") != ST_OK) return ST_E_ARGUMENT;
     st_graph_lock(causal);
     st_status status = check_stage(causal, stage);
     if (status == ST_OK) status = append(causal, stage);
@@ -232,14 +232,15 @@ st_status st_causal_look(st_causal *causal, int32_t number, st_causal_seen *seen
     ST_PLAIN_FLOATS;
     if (seen == NULL) return st_fail(ST_E_ARGUMENT, "seen is NULL");
     st_status status = st_graph_check_number(causal, number);
-    if (status == ST_OK) status = ST_SIZED_CHECK(st_causal_seen, seen, "seen");
+    if (status == ST_OK) status = ST_CHECK_SIZE(st_causal_seen, seen, "seen");
     if (status != ST_OK) return status;
     st_graph_lock(causal);
     st_stage *stage = causal->stages[number];
     stage->seen.median_ns = (int64_t)st_times_median(&stage->own, 0);
     stage->seen.slow_ns = stage->own.count > 0 ? (int64_t)stage->own.sorted[stage->own.count - 1] : 0;
     stage->seen.influence = st_graph_influence(causal, number);
-    ST_SIZED_WRITE(st_causal_seen, seen, &stage->seen);
+    *seen = stage->seen;
+    seen->struct_size = sizeof *seen;
     st_graph_unlock(causal);
     return ST_OK;
 }

@@ -4,6 +4,7 @@
 
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/struct_size.h"
 
 /* ---- lifetime ---- */
 
@@ -242,8 +243,8 @@ static void write_actions(const st_causal_plan *plan, uint64_t started, st_causa
 st_status st_causal_plan_advance(st_causal_plan *plan, int64_t now_ns, const st_causal_ending *ending, st_causal_actions *actions) {
     ST_PLAIN_FLOATS;
     if (plan == NULL || actions == NULL) return st_fail(ST_E_ARGUMENT, "plan or actions is NULL");
-    if (actions->struct_size != sizeof *actions || (ending != NULL && ending->struct_size != sizeof *ending))
-        return st_fail(ST_E_ARGUMENT, "ending or actions: set struct_size to the size of the struct");
+    if (ST_CHECK_SIZE(st_causal_actions, actions, "actions") != ST_OK) return ST_E_ARGUMENT;
+    if (ending != NULL && ST_CHECK_SIZE(st_causal_ending, ending, "ending") != ST_OK) return ST_E_ARGUMENT;
     if (plan->causal == NULL) return st_fail(ST_E_STATE, "a replayed plan cannot run; compile one from a graph");
     st_event event = {.kind = ST_EVENT_BEGIN, .now = now_ns};
     if (ending != NULL) {
@@ -270,7 +271,7 @@ static void insert_by_start(st_causal_forecast *forecast, int32_t number) {
 st_status st_causal_plan_read(st_causal_plan *plan, st_causal_forecast *forecast) {
     ST_PLAIN_FLOATS;
     if (plan == NULL || forecast == NULL) return st_fail(ST_E_ARGUMENT, "plan or forecast is NULL");
-    if (forecast->struct_size != sizeof *forecast) return st_fail(ST_E_ARGUMENT, "forecast: set struct_size to sizeof(st_causal_forecast)");
+    if (ST_CHECK_SIZE(st_causal_forecast, forecast, "forecast") != ST_OK) return ST_E_ARGUMENT;
     st_step steps[ST_CAUSAL_STAGES];
     st_graph_plan_lock(plan);
     st_schedule schedule = st_schedule_copy(&plan->schedule, steps);

@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "causal/plan.h"
 
 /* The part of a run that only the calling thread uses. */
@@ -207,7 +207,7 @@ static st_status check_run(const st_causal *causal, const void *input, const voi
         return st_fail(ST_E_ARGUMENT, "%s: reads the input, but options.input_bytes is 0; set that to the size of the input",
                        causal->stages[st_lowest(causal->input_readers)]->name);
     if (output == NULL && causal->stages[causal->count - 1]->given.output_bytes > 0) return st_fail(ST_E_ARGUMENT, "output is NULL");
-    return report != NULL ? ST_SIZED_CHECK(st_causal_report, report, "report") : ST_OK;
+    return report != NULL ? ST_CHECK_SIZE(st_causal_report, report, "report") : ST_OK;
 }
 
 /* Runs `compiled`, or a plan without a record if that is NULL. Returns the run's status, and fills in the report's masks. */
@@ -221,7 +221,10 @@ static st_status run_plan(st_run *run, st_causal_plan *compiled, int64_t ceiling
     if (status == ST_OK) {
         run->message = message;
         drive(run, plan, st_clock_ns());
-        *report = (st_causal_report){.used = plan->schedule.used, .left_behind = plan->schedule.abandoned, .failed = plan->schedule.failed};
+        *report = (st_causal_report){.struct_size = sizeof *report,
+                                     .used = plan->schedule.used,
+                                     .left_behind = plan->schedule.abandoned,
+                                     .failed = plan->schedule.failed};
     }
     run->plan = NULL;
     run->message = NULL;
@@ -254,7 +257,7 @@ static st_status execute(st_causal *causal, st_causal_plan *compiled, int64_t ce
     if (report == NULL) return status;
     own.ns = st_clock_ns() - start;
     own.late = own.ns > deadline || deadline == 0;
-    ST_SIZED_WRITE(st_causal_report, report, &own);
+    *report = own;
     return status;
 }
 

@@ -9,7 +9,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "clipping/clip_job.h"
 #include "engine/default_context.h"
 #include "groups/keyed_sort.h"
@@ -113,8 +113,7 @@ st_status st_keyed_sigma_clip(st_context *context, const st_clip_request *reques
                               const int32_t *codes, double *lower, double *upper, uint8_t *clipped) {
     ST_PLAIN_FLOATS;
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_clip_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_clip_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if (request->cumulative != 0) return st_fail(ST_E_ARGUMENT, "cumulative is %d; groups support only 0", request->cumulative);
     const st_resources *resources = st_resources_of(context);
     keyed_clip job = {.request = *request, .bounds = {lower, upper}, .clipped = clipped, .kernels = st_clip_kernels_for(resources->isa)};

@@ -10,7 +10,7 @@
 #include "base/min_max.h"
 #include "base/output_strides.h"
 #include "base/overlap.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "base/tasks.h"
 #include "clipping/clip_job.h"
 #include "engine/default_context.h"
@@ -173,8 +173,7 @@ st_status st_sigma_clip(st_context *context, const st_clip_request *request, con
                         uint8_t *clipped, st_clip_summary *summary) {
     ST_PLAIN_FLOATS;
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_clip_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_clip_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     const st_resources *resources = st_resources_of(context);
     st_clip_job job = {.resources = resources, .request = *request, .input = input, .bounds = {lower, upper}, .clipped = clipped};
     st_clip_summary found = {0, 0};

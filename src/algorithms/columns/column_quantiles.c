@@ -17,7 +17,7 @@
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/fp_env.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "columns/column_input.h"
 #include "engine/cpu_context.h"
 #include "engine/quantiles.h"
@@ -182,8 +182,7 @@ static st_status run(quantile_job *job, const st_quantile_request *request, cons
 }
 
 static st_status check(const st_context *context, const st_quantile_request *request, const double *q, st_dtype result, void *values) {
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_quantile_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_quantile_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
 
     st_quantile_request one_row = *request;
     one_row.rows = one_row.cols = one_row.row_stride = one_row.col_stride = one_row.value_row_stride = 1;

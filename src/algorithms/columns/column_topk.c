@@ -20,7 +20,7 @@
 #include "base/fast_paths.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "base/tasks.h"
 #include "columns/column_input.h"
 #include "engine/cpu_context.h"
@@ -364,8 +364,7 @@ static st_status run(topk_job *job, char *values, int64_t *indices, uint8_t *is_
 
 /* Writes the request for one contiguous row, which is as long as k for now. */
 static st_status check(const st_context *context, const st_rank_request *request, st_rank_request *one_row) {
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_rank_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_rank_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if (request->kind != ST_TOPK && request->kind != ST_BOTTOMK)
         return st_fail(ST_E_ARGUMENT, "kind is %d; use ST_TOPK or ST_BOTTOMK", request->kind);
     if (request->index_dtype != ST_I64) return st_fail(ST_E_ARGUMENT, "index_dtype is %d; use ST_I64", request->index_dtype);

@@ -11,7 +11,7 @@
 #include "base/memory.h"
 #include "base/processor.h"
 #include "base/show_text.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "base/utf8.h"
 #include "delimited/chunk_keys.h"
 #include "delimited/chunk_reader.h"
@@ -298,7 +298,7 @@ st_status st_delimited_open_tuned(const st_host *host, const char *path, const s
     *out = NULL;
 
     st_status status = st_host_resolve(host, &resolved);
-    if (status == ST_OK && options != NULL) status = ST_SIZED_READ(st_delimited_options, &own, options, "options");
+    if (status == ST_OK && options != NULL) status = ST_READ_STRUCT(st_delimited_options, &own, options, "options");
     if (status != ST_OK) return status;
 
     st_delimited *reader = st_allocate_zeroed(&resolved, sizeof *reader);
@@ -328,7 +328,7 @@ st_status st_delimited_open(const st_host *host, const char *path, const st_deli
 
 st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *info) {
     if (reader == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "%s: is NULL", reader == NULL ? "reader" : "info");
-    const st_status status = ST_SIZED_CHECK(st_delimited_info, info, "info");
+    const st_status status = ST_CHECK_SIZE(st_delimited_info, info, "info");
     if (status != ST_OK) return status;
 
     const st_dialect *dialect = &reader->dialect;
@@ -375,7 +375,7 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .without_key = reader->without_key,
     };
 
-    ST_SIZED_WRITE(st_delimited_info, info, &own);
+    *info = own;
     return ST_OK;
 }
 
@@ -513,12 +513,12 @@ static st_status read_block(st_delimited *reader) {
 st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
     ST_PLAIN_FLOATS;
     if (reader == NULL || block == NULL) return st_fail(ST_E_ARGUMENT, "%s: is NULL", reader == NULL ? "reader" : "block");
-    st_status status = ST_SIZED_CHECK(st_delimited_block, block, "block");
+    st_status status = ST_CHECK_SIZE(st_delimited_block, block, "block");
     if (status != ST_OK) return status;
 
     /* The caller's block is empty after an error, and every later call repeats that error. */
     st_delimited_block own = {.struct_size = sizeof own};
-    ST_SIZED_WRITE(st_delimited_block, block, &own);
+    *block = own;
     if (reader->failed != ST_OK) return st_message_set(reader->failed, reader->message);
 
     reader->chunk = NULL;
@@ -535,7 +535,7 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
     own.rests = chunk->column.has_rests ? chunk->column.rests : NULL;
     own.records = chunk->column.records;
     own.codes = chunk->keys.codes;
-    ST_SIZED_WRITE(st_delimited_block, block, &own);
+    *block = own;
     return ST_OK;
 }
 

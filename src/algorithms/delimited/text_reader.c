@@ -5,7 +5,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "delimited/delimited_internal.h"
 #include "spiraltorch/delimited.h"
 #include "spiraltorch/io.h"
@@ -34,7 +34,7 @@ st_status st_text_open(const st_host *host, const char *path, const st_text_opti
     if (out == NULL) return st_fail(ST_E_ARGUMENT, "reader: is NULL; give the address of a st_text_reader *");
     *out = NULL;
     st_status status = st_host_resolve(host, &resolved);
-    if (status == ST_OK && options != NULL) status = ST_SIZED_READ(st_text_options, &own, options, "options");
+    if (status == ST_OK && options != NULL) status = ST_READ_STRUCT(st_text_options, &own, options, "options");
     if (status != ST_OK) return status;
     if (own.line_limit < 0)
         return st_fail(ST_E_ARGUMENT, "options.line_limit: %lld; give bytes, or 0 for 1 MiB", (long long)own.line_limit);
@@ -104,10 +104,10 @@ static st_status read_block(st_text_reader *reader, st_text_block *block) {
 st_status st_text_next(st_text_reader *reader, st_text_block *block) {
     ST_PLAIN_FLOATS;
     if (reader == NULL || block == NULL) return st_fail(ST_E_ARGUMENT, "%s: is NULL", reader == NULL ? "reader" : "block");
-    st_status status = ST_SIZED_CHECK(st_text_block, block, "block");
+    st_status status = ST_CHECK_SIZE(st_text_block, block, "block");
     if (status != ST_OK) return status;
     st_text_block own = {.struct_size = sizeof own};
-    ST_SIZED_WRITE(st_text_block, block, &own);
+    *block = own;
     if (reader->failed != ST_OK) return st_message_set(reader->failed, reader->message);
     status = read_block(reader, &own);
     if (status != ST_OK) {
@@ -115,7 +115,7 @@ st_status st_text_next(st_text_reader *reader, st_text_block *block) {
         st_message_copy(reader->message);
         return status;
     }
-    ST_SIZED_WRITE(st_text_block, block, &own);
+    *block = own;
     return ST_OK;
 }
 

@@ -13,7 +13,7 @@
 #include "base/fp_env.h"
 #include "base/output_strides.h"
 #include "base/overlap.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "filters/filter_plan.h"
 #include "filters/output_blocks.h"
@@ -244,8 +244,7 @@ static st_status report_first_nan(const st_filter_request *request, const st_fil
 st_status st_quantile_filter(st_context *context, const st_filter_request *request, const void *input, double q, void *values) {
     ST_PLAIN_FLOATS;
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_filter_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_filter_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     st_filter_job job = {.resources = st_resources_of(context), .input = input, .values = values};
     st_status status = read_options(request, q, &job);
     if (status == ST_OK) status = read_window(request, &job);

@@ -12,7 +12,7 @@
 #include "base/method_switches.h"
 #include "base/resources.h"
 #include "base/sample_offset.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "groups/integer_keys.h"
 #include "groups/key_encoder.h"
 #include "groups/key_source.h"
@@ -389,16 +389,16 @@ st_workers st_key_workers(const st_resources *resources, int64_t rows) {
     return st_workers_for(st_workers_of(resources, 0), rows, ROWS_PER_THREAD);
 }
 
-/* The caller's structs may have another size than the library's, which is then the stride of its array. */
-static st_status read_chunks(const st_key_column *given, int64_t chunk_count, st_key_column *chunks, int64_t *firsts) {
+static st_status check_chunks(const st_key_column *chunks, int64_t chunk_count, int64_t *firsts) {
     enum { MAX_BYTES_PER_ROW = 32 }; /* this many bytes for each row must fit a ptrdiff_t */
     firsts[0] = 0;
     for (int64_t i = 0; i < chunk_count; i++) {
-        const st_key_column *next = (const st_key_column *)(const void *)((const char *)given + (size_t)i * given->struct_size);
-        if (next->struct_size != given->struct_size)
-            return st_fail(ST_E_ARGUMENT, "chunks[%lld].struct_size differs from that of chunks[0]", (long long)i);
-        st_status status = ST_SIZED_READ(st_key_column, &chunks[i], next, "chunks");
-        if (status == ST_OK) status = st_key_column_check(&chunks[i]);
+        if (ST_CHECK_SIZE(st_key_column, &chunks[i], "") != ST_OK) {
+            char message[ST_MESSAGE_BYTES];
+            st_message_copy(message);
+            return st_fail(ST_E_ARGUMENT, "chunks[%lld]%s", (long long)i, message);
+        }
+        const st_status status = st_key_column_check(&chunks[i]);
         if (status != ST_OK) return status;
 
         if (chunks[i].layout != chunks->layout || chunks[i].item_size != chunks->item_size)
@@ -434,16 +434,15 @@ st_status st_encode_keys(st_context *context, const st_key_column *chunks, int64
     if (chunk_count > 0 && chunks == NULL) return st_fail(ST_E_ARGUMENT, "chunks is NULL");
 
     const st_resources *resources = st_resources_of(context);
-    const size_t bytes = ((size_t)chunk_count + 1) * (sizeof(int64_t) + sizeof *chunks);
+    const size_t bytes = ((size_t)chunk_count + 1) * sizeof(int64_t);
     int64_t *firsts = st_allocate(&resources->host, bytes);
     if (firsts == NULL) return st_fail(ST_E_MEMORY, "no memory for %lld chunks", (long long)chunk_count);
 
     st_key_codes result = {.count = 0};
     result.codes = codes;
     result.first_rows = first_rows;
-    st_key_column *copies = (st_key_column *)(void *)(firsts + chunk_count + 1);
-    st_status status = read_chunks(chunks, chunk_count, copies, firsts);
-    if (status == ST_OK) status = encode_chunks(resources, copies, chunk_count, firsts, &result);
+    st_status status = check_chunks(chunks, chunk_count, firsts);
+    if (status == ST_OK) status = encode_chunks(resources, chunks, chunk_count, firsts, &result);
 
     st_release(&resources->host, firsts, bytes);
     if (status == ST_OK) *key_count = result.count;

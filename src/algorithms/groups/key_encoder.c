@@ -12,7 +12,7 @@
 
 #include "base/memory.h"
 #include "base/min_max.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "groups/key_source.h"
 #include "rank/element_bits.h"
 #include "spiraltorch/sample.h"
@@ -374,7 +374,7 @@ void st_key_encoder_close(st_key_encoder *encoder) {
 st_status st_key_encoder_add(st_key_encoder *encoder, const st_key_column *keys, int32_t *codes) {
     st_key_column column;
     if (encoder == NULL || keys == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", encoder == NULL ? "encoder" : "keys");
-    st_status status = ST_SIZED_READ(st_key_column, &column, keys, "keys");
+    st_status status = ST_READ_STRUCT(st_key_column, &column, keys, "keys");
     if (status == ST_OK) status = st_key_column_check(&column);
     if (status == ST_OK && column.length > 0 && codes == NULL) status = st_fail(ST_E_ARGUMENT, "codes is NULL");
     return status == ST_OK ? st_key_encoder_add_column(encoder, &column, 0, codes) : status;

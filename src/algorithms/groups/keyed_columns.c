@@ -9,6 +9,7 @@
 #include "base/method_switches.h"
 #include "base/output_strides.h"
 #include "base/resources.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "engine/quantiles.h"
 #include "groups/group_methods.h"
@@ -147,8 +148,7 @@ static st_status check_width(const st_quantile_request *request, const st_column
 }
 
 static st_status check_block(table *all, const st_column_block *block) {
-    if (block->struct_size != sizeof *block)
-        return st_fail(ST_E_ARGUMENT, "struct_size is %u; set it to sizeof(st_column_block)", block->struct_size);
+    if (ST_CHECK_SIZE(st_column_block, block, "block") != ST_OK) return ST_E_ARGUMENT;
     st_quantile_request request = *all->request;
     request.dtype = block->dtype;
     st_keyed_rows rows = {.chunks = block->chunks, .chunk_count = block->chunk_count, .codes = all->rows.codes, .dtype = block->dtype};
@@ -179,7 +179,7 @@ st_status st_keyed_column_quantiles(st_context *context, const st_quantile_reque
     static const uint64_t zero = 0;
     st_stoppable call;
     context = st_context_or_default(context);
-    if (request == NULL || request->struct_size != sizeof *request) return st_quantiles_check(context, request, NULL, q, NULL);
+    if (ST_CHECK_INITIALIZED(st_quantile_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if (block_count < 0) return st_fail(ST_E_ARGUMENT, "block_count is %lld; it must be at least 0", (long long)block_count);
     if (block_count > 0 && blocks == NULL) return st_fail(ST_E_ARGUMENT, "blocks is NULL");
     st_quantile_request resolved = *request;

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "base/resources.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "engine/quantiles.h"
 #include "groups/grouping.h"
@@ -141,7 +142,7 @@ static st_status check_and_compute(st_context *context, const st_quantile_reques
                                    const int32_t *codes, st_grouping *grouping, const double *q, void *values, int64_t *indices) {
     st_stoppable call;
     context = st_context_or_default(context);
-    if (request == NULL || request->struct_size != sizeof *request) return st_quantiles_check(context, request, NULL, q, values);
+    if (ST_CHECK_INITIALIZED(st_quantile_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     st_quantile_request resolved = *request;
     resolved.cols = resolved.col_stride = 1;
     resolved.row_stride = 0;

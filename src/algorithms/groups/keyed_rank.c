@@ -13,6 +13,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/min_max.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "groups/group_methods.h"
 #include "groups/keyed_heaps.h"
@@ -176,7 +177,7 @@ static st_status rank_rows(ranking *job, const st_keyed_rows *rows) {
 
 /* Checks the request as one for rows that are long enough for its window. */
 static st_status check_request(const st_rank_request *request, int32_t max_threads, st_rank_request *resolved) {
-    if (request == NULL || request->struct_size != sizeof *request) return st_request_check(request, max_threads, resolved);
+    if (ST_CHECK_INITIALIZED(st_rank_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
 
     st_rank_request wide = *request;
     const int64_t end = request->kind == ST_WINDOW ? request->hi : request->k;

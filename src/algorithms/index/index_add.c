@@ -6,7 +6,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/hash64.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "index/index_state.h"
 #include "nearest/nearest_request.h"
 #include "nearest/row_norms.h"
@@ -32,7 +32,7 @@ typedef struct addition {
 static st_status check_vectors(const st_index_vectors *given, st_index_vectors *own) {
     if (given == NULL) return st_fail(ST_E_ARGUMENT, "vectors is NULL");
     st_nearest_request request, checked;
-    st_status status = ST_SIZED_READ(st_index_vectors, own, given, "vectors");
+    st_status status = ST_READ_STRUCT(st_index_vectors, own, given, "vectors");
     if (status != ST_OK) return status;
     if (own->count < 0) return st_fail(ST_E_ARGUMENT, "vectors.count is %lld; it must be at least 0", (long long)own->count);
     if (own->ids != NULL && own->names != NULL) return st_fail(ST_E_ARGUMENT, "vectors.ids and vectors.names: give one of them");

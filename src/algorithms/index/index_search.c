@@ -10,8 +10,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/overlap.h"
-#include "base/request_size.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "nearest/nearest_request.h"
 
 /* A search's filters as row numbers. The lists are in no particular order. */
@@ -220,8 +219,8 @@ static st_status read_arguments(const st_index *index, const st_nearest_request 
                                 st_index_search_options *own) {
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; get one from st_index_open");
     if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL; get one from st_nearest_request_init");
-    if (ST_CHECK_REQUEST_SIZE(st_nearest_request, request) != ST_OK) return ST_E_ARGUMENT;
-    return options == NULL ? ST_OK : ST_SIZED_READ(st_index_search_options, own, options, "options");
+    if (ST_CHECK_INITIALIZED(st_nearest_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
+    return options == NULL ? ST_OK : ST_READ_STRUCT(st_index_search_options, own, options, "options");
 }
 
 st_status st_index_search_by(const st_index_scanner *scanner, st_context *context, st_index *index, const st_nearest_request *request,

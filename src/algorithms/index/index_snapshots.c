@@ -6,7 +6,7 @@
 #include "base/fail.h"
 #include "base/fork_detection.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "index/index_state.h"
 
 /* ---- states -------------------------------------------------------------------------------------------------------------------- */
@@ -239,7 +239,7 @@ st_status st_index_open(st_context *context, const st_index_options *options, st
     st_index_state *state = NULL;
     if (index == NULL) return st_fail(ST_E_ARGUMENT, "index is NULL; give the address of a pointer");
     *index = NULL;
-    st_status status = options == NULL ? ST_OK : ST_SIZED_READ(st_index_options, &own, options, "options");
+    st_status status = options == NULL ? ST_OK : ST_READ_STRUCT(st_index_options, &own, options, "options");
     if (status == ST_OK) status = begin_state(host, &own, &state, &file);
     if (status != ST_OK) return status;
     st_index *made = *index = make_index(context, state);
@@ -282,7 +282,7 @@ void st_index_close(st_index *index) {
 
 st_status st_index_get_info(st_index *index, st_index_info *info) {
     if (index == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", index == NULL ? "index" : "info");
-    const st_status status = ST_SIZED_CHECK(st_index_info, info, "info");
+    const st_status status = ST_CHECK_SIZE(st_index_info, info, "info");
     if (status != ST_OK) return status;
     st_index_state *state = st_index_hold_state(index);
     const st_index_info found = {.struct_size = sizeof found,
@@ -291,7 +291,7 @@ st_status st_index_get_info(st_index *index, st_index_info *info) {
                                  .has_names = state->shape.has_names,
                                  .count = state->rows - state->gone,
                                  .cols = state->shape.cols};
-    ST_SIZED_WRITE(st_index_info, info, &found);
+    *info = found;
     st_index_state_release(&index->resources->host, state);
     return ST_OK;
 }

@@ -10,8 +10,8 @@
 #include "base/min_max.h"
 #include "base/output_strides.h"
 #include "base/overlap.h"
-#include "base/request_size.h"
 #include "base/resources.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "engine/scratch.h"
 #include "groups/keyed_sort.h"
@@ -225,8 +225,7 @@ static st_status run(st_context *context, const st_rankdata_request *request, in
 st_status st_rankdata(st_context *context, const st_rankdata_request *request, const void *input, double *ranks) {
     ST_PLAIN_FLOATS;
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_rankdata_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_rankdata_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     const st_resources *resources = st_resources_of(context);
     st_rank_request given, matrix; /* the input and the threads follow the rules of selections */
     st_rank_request_init(&given, ST_BOTTOMK, request->rows, request->cols, 0);

@@ -10,7 +10,7 @@
 #include "base/memory.h"
 #include "base/min_max.h"
 #include "base/output_strides.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "engine/quantiles.h"
 #include "groups/keyed_sort.h"
@@ -63,8 +63,7 @@ static st_status check_options(const st_robust_request *request) {
 static st_status begin_statistic(st_context *context, const st_robust_request *request, void *values, call *to) {
     static st_status (*const functions[])(const st_row_batch *) = {st_batch_mad, st_batch_iqr, st_batch_trimmed_means};
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_robust_request, request) != ST_OK || check_options(request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_robust_request, request, "request") != ST_OK || check_options(request) != ST_OK) return ST_E_ARGUMENT;
     *to = (call){.context = context, .robust = {.request = request, .q = &median, .values = values}, .run = functions[request->statistic]};
     st_quantile_request_init(&to->layout, request->rows, request->cols, 1);
     to->layout.dtype = request->dtype;
@@ -79,8 +78,7 @@ static st_status begin_statistic(st_context *context, const st_robust_request *r
 
 static st_status begin_weighted(st_context *context, const st_quantile_request *request, const st_robust_job *arrays, call *to) {
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_quantile_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_quantile_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if (request->method != ST_QUANTILE_INVERTED_CDF)
         return st_fail(ST_E_ARGUMENT, "method is %d; weights support only ST_QUANTILE_INVERTED_CDF", request->method);
     if ((uintptr_t)arrays->indices % sizeof(int64_t) != 0) return st_fail(ST_E_ARGUMENT, "indices is not aligned to its 8-byte element");

@@ -18,6 +18,7 @@
 #include "base/invariant.h"
 #include "base/memory.h"
 #include "base/output_strides.h"
+#include "base/struct_size.h"
 #include "cpu/quantiles/sample_select.h"
 #include "engine/default_context.h"
 #include "engine/quantiles.h"
@@ -419,9 +420,7 @@ static st_status begin(st_context *context, const st_time_request *request, time
     static const double halves[] = {0.5, 0.5, 0.5};
     static const int64_t point_counts[] = {[ST_TIME_MAD] = 1, [ST_TIME_IQR] = 2, [ST_TIME_TRIMMED_MEAN] = 3};
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; set it to sizeof(st_time_request)", request->struct_size);
+    if (ST_CHECK_SIZE(st_time_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if (request->statistic < ST_TIME_QUANTILES || request->statistic > ST_TIME_TRIMMED_MEAN)
         return st_fail(ST_E_ARGUMENT, "statistic is %d; use one of ST_TIME_*", request->statistic);
     if (!(request->scale >= 0) || isinf(request->scale))

@@ -5,7 +5,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "rank/element_number.h"
 #include "rolling/moving_job.h"
@@ -174,8 +174,7 @@ static st_status run(st_context *context, const st_moving_request *request, int3
 }
 
 static st_status check_call(const st_moving_request *request) {
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_moving_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_moving_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     return check_windows(request);
 }
 

@@ -2,7 +2,7 @@
 /* rolling.c - validates a call of st_rolling_quantiles, and places its windows. */
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "rank/element_number.h"
 #include "rolling/moving_job.h"
@@ -51,8 +51,7 @@ static st_status place_windows(st_moving_job *job) {
 st_status st_rolling_quantiles(st_context *context, const st_rolling_request *request, const void *input, const double *q, void *values) {
     ST_PLAIN_FLOATS;
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_rolling_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_rolling_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     st_moving_job job = {.rolling = {.resources = st_resources_of(context),
                                      .request = *request,
                                      .outputs = request->cols,

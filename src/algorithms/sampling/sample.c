@@ -11,9 +11,8 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/overlap.h"
-#include "base/request_size.h"
 #include "base/resources.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "rank/element_number.h"
 #include "rank/request.h"
 #include "sampling/row.h"
@@ -98,8 +97,7 @@ static st_status check_penalties(const st_penalties *by, int64_t row, int64_t co
 /* Copies the changes of a checked request, of which there may be none. */
 static st_status read_changes(const st_sample_request *request, const st_logit_changes *given, st_logit_changes *changes) {
     *changes = (st_logit_changes){.struct_size = sizeof *changes};
-    /* NOLINTNEXTLINE(bugprone-sizeof-expression): the last field is a pointer, and its own size is meant. */
-    st_status status = given == NULL ? ST_OK : ST_SIZED_READ(st_logit_changes, changes, given, "changes");
+    st_status status = given == NULL ? ST_OK : ST_READ_STRUCT(st_logit_changes, changes, given, "changes");
     if (status == ST_OK && changes->mask != NULL && changes->mask_stride != 0 && changes->mask_stride < request->cols)
         return st_fail(ST_E_ARGUMENT, "changes.mask_stride is %lld; it must be at least cols, or 0", (long long)changes->mask_stride);
     for (int64_t row = 0; row < (request->is_for_each ? request->rows : request->rows > 0) && changes->penalties != NULL; row++)
@@ -115,8 +113,7 @@ static st_status dtype_error(st_dtype dtype) {
 
 static st_status check(const st_sample_request *request, const void *logits, const void *out, const char *name) {
     int64_t down, across, reach;
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_sample_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_sample_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if (!st_is_float(request->dtype)) return dtype_error(request->dtype);
     if (request->rows < 0 || request->cols < 0)
         return st_fail(ST_E_ARGUMENT, "rows is %lld and cols %lld; neither may be negative", (long long)request->rows,

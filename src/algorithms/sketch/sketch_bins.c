@@ -8,7 +8,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/resources.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 
 static const size_t page_bytes = ST_SKETCH_PAGE * sizeof(int64_t);
 
@@ -92,8 +92,9 @@ void st_sketch_close(st_sketch *sketch) {
 st_status st_sketch_get_info(const st_sketch *sketch, st_sketch_info *info) {
     ST_PLAIN_FLOATS;
     if (sketch == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "sketch or info is NULL");
-    const st_sketch_info own = {.error = error_of(sketch->bits), .count = sketch->totals.count, .nans = sketch->totals.nans};
-    const st_status status = ST_SIZED_CHECK(st_sketch_info, info, "info");
-    if (status == ST_OK) ST_SIZED_WRITE(st_sketch_info, info, &own);
+    const st_sketch_info own = {
+        .struct_size = sizeof own, .error = error_of(sketch->bits), .count = sketch->totals.count, .nans = sketch->totals.nans};
+    const st_status status = ST_CHECK_SIZE(st_sketch_info, info, "info");
+    if (status == ST_OK) *info = own;
     return status;
 }

@@ -5,6 +5,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/overlap.h"
+#include "base/struct_size.h"
 
 static st_status describe(const char *name, const void *array, int64_t count, st_dtype dtype, st_piece *piece) {
     const int64_t size = st_dtype_size(dtype);
@@ -27,8 +28,7 @@ static st_status describe_arrays(const st_csr *matrix, st_piece pieces[3]) {
 st_status st_csr_check_fields(const st_csr *matrix, const char *name) {
     st_piece pieces[3];
     if (matrix == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", name);
-    if (matrix->struct_size != sizeof *matrix)
-        return st_fail(ST_E_ARGUMENT, "%s.struct_size is %u; set it to sizeof(st_csr)", name, matrix->struct_size);
+    if (ST_CHECK_SIZE(st_csr, matrix, name) != ST_OK) return ST_E_ARGUMENT;
     if (st_dtype_size(matrix->dtype) == 0) return st_fail(ST_E_ARGUMENT, "%s.dtype is %d, which is not a dtype", name, matrix->dtype);
     if (matrix->index_dtype != ST_I32 && matrix->index_dtype != ST_I64)
         return st_fail(ST_E_ARGUMENT, "%s.index_dtype is %d; use ST_I32 or ST_I64", name, matrix->index_dtype);

@@ -4,8 +4,8 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/request_size.h"
 #include "base/resources.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "sparse/csr.h"
 #include "spiraltorch/groups.h"
@@ -31,8 +31,7 @@ static st_status select_entries(st_context *context, st_rank_request request, co
 st_status st_sparse_rank(st_context *context, const st_rank_request *request, const st_csr *matrix, void *values, int64_t *columns) {
     ST_PLAIN_FLOATS;
     context = st_context_or_default(context);
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_rank_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_rank_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     st_status status = st_csr_check_fields(matrix, "matrix");
     if (status != ST_OK) return status;
     const int64_t first = request->kind == ST_WINDOW ? request->lo : 0, end = request->kind == ST_WINDOW ? request->hi : request->k;

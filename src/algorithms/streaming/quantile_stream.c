@@ -14,7 +14,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/min_max.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "rank/element_bits.h"
 #include "spiraltorch/rank.h"
 #include "streaming/sampled_selection.h"
@@ -83,7 +83,7 @@ st_status st_quantile_stream_open(st_context *context, const st_quantile_stream_
     st_quantile_stream_options own;
     if (stream != NULL) *stream = NULL;
     if (options == NULL || stream == NULL) return st_fail(ST_E_ARGUMENT, "options or stream is NULL");
-    st_status status = ST_SIZED_READ(st_quantile_stream_options, &own, options, "options");
+    st_status status = ST_READ_STRUCT(st_quantile_stream_options, &own, options, "options");
     if (status == ST_OK) status = check_options(&own);
     if (status != ST_OK) return status;
     const st_resources *resources = st_resources_of(context);

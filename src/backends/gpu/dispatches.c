@@ -7,6 +7,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/struct_size.h"
 #include "device/choice_fields.h"
 #include "device/gpu_defaults.h"
 #include "device/gpu_rules.h"
@@ -21,10 +22,7 @@ _Static_assert((int)ST_STATE_WORDS == (int)ST_GPU_STATE_WORDS, "public and own s
 
 /* The kernels assume WebGPU's guaranteed minimums. */
 static st_status check_limits(const st_dispatch_limits *limits) {
-    if (limits == NULL) return st_fail(ST_E_ARGUMENT, "limits is NULL");
-    if (limits->struct_size != sizeof *limits)
-        return st_fail(ST_E_ARGUMENT, "limits.struct_size is %u; set it to sizeof(st_dispatch_limits), %zu", limits->struct_size,
-                       sizeof *limits);
+    if (ST_CHECK_SIZE(st_dispatch_limits, limits, "limits") != ST_OK) return ST_E_ARGUMENT;
     const struct {
         const char *name;
         uint64_t value, least;
@@ -51,8 +49,7 @@ static st_status check_limits(const st_dispatch_limits *limits) {
  */
 static st_status check_plan(const st_plan *given, st_plan *plan) {
     if (given == NULL) return st_fail(ST_E_ARGUMENT, "plan is NULL");
-    if (given->struct_size != sizeof *given)
-        return st_fail(ST_E_ARGUMENT, "plan.struct_size is %u; a plan comes from st_plan_request", given->struct_size);
+    if (st_check_size(given, sizeof *given, "plan", "make the plan with st_plan_request") != ST_OK) return ST_E_ARGUMENT;
     *plan = *given;
     if (!st_is_gpu(plan->caps.backend))
         return st_fail(ST_E_ARGUMENT, "plan is for the backend %d, which is not a GPU; give st_plan_request the caps of one",
@@ -77,8 +74,7 @@ static uint64_t index_size_of(const st_rank_request *request) { return request->
 
 static st_status check_layout(const st_dispatch_layout *layout, const st_rank_request *request, const st_dispatch_limits *limits) {
     static const uint64_t max_offset = (uint64_t)1 << 48; /* beyond any buffer, and keeps sums of sizes from overflowing */
-    if (layout->struct_size != sizeof *layout)
-        return st_fail(ST_E_ARGUMENT, "layout.struct_size is %u; set it to sizeof(st_dispatch_layout)", layout->struct_size);
+    if (ST_CHECK_SIZE(st_dispatch_layout, layout, "layout") != ST_OK) return ST_E_ARGUMENT;
     const uint64_t size = (uint64_t)st_dtype_size(request->dtype);
     const struct {
         const char *name;
@@ -246,9 +242,7 @@ static st_dispatch_part part_of(const st_gpu_slice *slice) { return (st_dispatch
 st_status st_dispatches_at(const st_dispatches *dispatches, int32_t position, st_dispatch *dispatch) {
     const st_gpu_step *step = find(dispatches, position);
     if (step == NULL) return ST_E_ARGUMENT;
-    if (dispatch == NULL || dispatch->struct_size != sizeof *dispatch)
-        return st_fail(ST_E_ARGUMENT, "dispatch is %s",
-                       dispatch == NULL ? "NULL" : "of another size; set its struct_size to sizeof(st_dispatch)");
+    if (ST_CHECK_SIZE(st_dispatch, dispatch, "dispatch") != ST_OK) return ST_E_ARGUMENT;
     *dispatch = (st_dispatch){.struct_size = sizeof *dispatch,
                               .groups = {step->groups[0], step->groups[1]},
                               .numbers_bytes = dispatches->shape.count > 0 ? sizeof step->transform : sizeof step->numbers,

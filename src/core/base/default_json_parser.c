@@ -5,7 +5,7 @@
 #include <stddef.h>
 
 #include "base/fail.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 
 #ifdef ST_JANSSON
 
@@ -96,7 +96,7 @@ const st_json_parser *st_own_json_parser(void) { return NULL; }
 #endif
 
 st_status st_json_parser_read(const st_json_parser *given, st_json_parser *parser) {
-    const st_status status = ST_SIZED_READ(st_json_parser, parser, given, "parser");
+    const st_status status = ST_READ_STRUCT(st_json_parser, parser, given, "parser");
     if (status != ST_OK) return status;
     if (parser->parse == NULL || parser->next == NULL || parser->release == NULL)
         return st_fail(ST_E_ARGUMENT, "parser.%s is NULL", parser->parse == NULL ? "parse" : parser->next == NULL ? "next" : "release");

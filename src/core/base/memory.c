@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "base/fail.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 
 static void *libc_reallocate(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
     (void)user;
@@ -128,7 +128,7 @@ void st_host_print_warnings(st_host *resolved) {
 
 st_status st_host_resolve(const st_host *host, st_host *resolved) {
     st_host own = {.struct_size = sizeof own};
-    const st_status status = host == NULL ? ST_OK : ST_SIZED_READ(st_host, &own, host, "host");
+    const st_status status = host == NULL ? ST_OK : ST_READ_STRUCT(st_host, &own, host, "host");
     if (status != ST_OK) return status;
     if ((own.start_thread == NULL) != (own.join_thread == NULL))
         return st_fail(ST_E_ARGUMENT, "host.start_thread and host.join_thread: give both, or neither");

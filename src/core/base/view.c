@@ -4,6 +4,7 @@
 
 #include "base/checked.h"
 #include "base/fail.h"
+#include "base/struct_size.h"
 
 void st_view_init(st_view *view, int32_t dimensions, const int64_t *extents) {
     if (view == NULL) return;
@@ -18,8 +19,7 @@ void st_view_init(st_view *view, int32_t dimensions, const int64_t *extents) {
 
 st_status st_view_check(const st_view *view, int64_t elements, int64_t *positions) {
     if (view == NULL || positions == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", view == NULL ? "view" : "positions");
-    if (view->struct_size != sizeof *view)
-        return st_fail(ST_E_ARGUMENT, "view.struct_size is %u; set it to sizeof(st_view)", view->struct_size);
+    if (ST_CHECK_INITIALIZED(st_view, view, "view") != ST_OK) return ST_E_ARGUMENT;
     if (view->dimensions < 0 || view->dimensions > ST_VIEW_DIMENSIONS)
         return st_fail(ST_E_ARGUMENT, "a view has 0 to %d dimensions, not %d", ST_VIEW_DIMENSIONS, view->dimensions);
     int64_t count = 1, lowest = view->base, highest = view->base;

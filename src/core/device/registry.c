@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/fail.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/caps.h"
 
 void st_registry_place(st_registry *registry, const st_backend *backend, const st_device_info *info) {
@@ -159,13 +159,12 @@ static st_status ask_device(const st_backend *backend, st_device_info *info) {
 
 /* Copies a caller's backend, and the calls of its memory to *memory. */
 static st_status read_backend(const st_backend *given, st_backend *backend, st_backend_memory *memory) {
-    if (given == NULL) return st_fail(ST_E_ARGUMENT, "backend is NULL");
-    st_status status = ST_SIZED_READ(st_backend, backend, given, "backend");
+    st_status status = ST_READ_STRUCT(st_backend, backend, given, "backend");
     if (status != ST_OK) return status;
     if (backend->run == NULL) return st_fail(ST_E_ARGUMENT, "backend.run is NULL; a backend needs a name and run");
     st_backend_fill_defaults(backend);
     if (backend->memory == NULL) return ST_OK;
-    status = ST_SIZED_READ(st_backend_memory, memory, backend->memory, "(*backend.memory)");
+    status = ST_READ_STRUCT(st_backend_memory, memory, backend->memory, "(*backend.memory)");
     return status == ST_OK ? check_memory_calls(memory) : status;
 }
 

@@ -10,7 +10,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "io/fortran_order.h"
 #include "io/npy_header.h"
 #include "io/open_data.h"
@@ -231,7 +231,7 @@ st_status st_array_open(const st_host *host, const char *path, const st_array_op
     if (out == NULL) return st_fail(ST_E_ARGUMENT, "reader: is NULL; give the address of a st_array_reader *");
     *out = NULL;
     st_status status = st_host_resolve(host, &resolved);
-    if (status == ST_OK && options != NULL) status = ST_SIZED_READ(st_array_options, &own, options, "options");
+    if (status == ST_OK && options != NULL) status = ST_READ_STRUCT(st_array_options, &own, options, "options");
     if (status == ST_OK) status = check_options(&own);
     if (status != ST_OK) return status;
     st_source source;
@@ -252,8 +252,8 @@ st_status st_array_open_source(const st_host *host, st_source *source, st_dtype 
 st_status st_array_get_info(const st_array_reader *reader, st_array_info *info) {
     if (reader == NULL || info == NULL)
         return st_fail(ST_E_ARGUMENT, "%s: is NULL", reader == NULL ? "reader" : "info");
-    const st_status status = ST_SIZED_CHECK(st_array_info, info, "info");
-    if (status == ST_OK) ST_SIZED_WRITE(st_array_info, info, &reader->info);
+    const st_status status = ST_CHECK_SIZE(st_array_info, info, "info");
+    if (status == ST_OK) *info = reader->info;
     return status;
 }
 

@@ -7,8 +7,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/overlap.h"
-#include "base/request_size.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "rank/order.h"
 
 static int is_aligned(const void *pointer, int64_t alignment) { return (uintptr_t)pointer % (uintptr_t)alignment == 0; }
@@ -166,8 +165,7 @@ static st_status check_matmul(const st_rank_request *request, st_rank_request *r
 }
 
 static st_status check_start(const st_rank_request *request) {
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    return ST_CHECK_REQUEST_SIZE(st_rank_request, request);
+    return ST_CHECK_INITIALIZED(st_rank_request, request, "request");
 }
 
 st_status st_selection_check(int32_t kind) {
@@ -285,7 +283,7 @@ st_status st_buffers_check(const st_rank_request *resolved, const st_rank_buffer
     st_status status;
     if (buffers == NULL) return st_fail(ST_E_ARGUMENT, "buffers is NULL");
     st_rank_buffers given;
-    if ((status = ST_SIZED_READ(st_rank_buffers, &given, buffers, "buffers")) != ST_OK) return status;
+    if ((status = ST_READ_STRUCT(st_rank_buffers, &given, buffers, "buffers")) != ST_OK) return status;
     buffers = &given;
     if (buffers->row_list != NULL && buffers->row_list_count < 0)
         return st_fail(ST_E_ARGUMENT, "row_list_count is %lld; it must be at least 0", (long long)buffers->row_list_count);
@@ -385,9 +383,7 @@ static st_status check_band_buffers(const st_band_request *request, const st_ban
 st_status st_band_request_check(const st_band_request *request, int32_t most_threads, st_band_request *resolved) {
     st_piece bounds[2];
     st_status status;
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request.struct_size is %u; set it to sizeof(st_band_request)", request->struct_size);
+    if (ST_CHECK_INITIALIZED(st_band_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if ((status = check_dtype(request->dtype)) != ST_OK) return status;
     if ((status = check_threads(request->threads)) != ST_OK) return status;
     status = check_matrix(request->dtype, request->index_dtype, request->rows, request->cols, request->row_stride,
@@ -406,8 +402,7 @@ st_status st_band_check(const st_band_request *request, const st_band_buffers *b
                         st_band_request *resolved, st_band_buffers *checked) {
     st_status status = st_band_request_check(request, most_threads, resolved);
     if (status != ST_OK) return status;
-    if (buffers == NULL) return st_fail(ST_E_ARGUMENT, "buffers is NULL");
-    if ((status = ST_SIZED_READ(st_band_buffers, checked, buffers, "buffers")) != ST_OK) return status;
+    if ((status = ST_READ_STRUCT(st_band_buffers, checked, buffers, "buffers")) != ST_OK) return status;
     return request->rows == 0 ? ST_OK : check_band_buffers(request, checked);
 }
 
@@ -440,8 +435,7 @@ st_status st_order_statistics_check(const st_order_statistics_request *request, 
     st_piece pieces[3];
     int64_t wanted, listed;
     st_status status;
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_order_statistics_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_order_statistics_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if ((status = check_dtype(request->dtype)) != ST_OK) return status;
     if ((status = check_nan_rule(request->nan_rule)) != ST_OK) return status;
     if ((status = check_threads(request->threads)) != ST_OK) return status;
@@ -471,9 +465,7 @@ st_status st_input_check(const void *input, st_dtype dtype, int64_t rows, int64_
 
 st_status st_stream_check(const st_stream_options *options) {
     st_status status;
-    if (options == NULL) return st_fail(ST_E_ARGUMENT, "options is NULL");
-    if (options->struct_size != sizeof *options)
-        return st_fail(ST_E_ARGUMENT, "options.struct_size is %u; set it to sizeof(st_stream_options)", options->struct_size);
+    if (ST_CHECK_INITIALIZED(st_stream_options, options, "options") != ST_OK) return ST_E_ARGUMENT;
     if ((status = check_dtype(options->dtype)) != ST_OK) return status;
     if ((status = check_descending(options->descending)) != ST_OK) return status;
     if ((status = check_nan_rule(options->nan_rule)) != ST_OK) return status;
@@ -520,8 +512,7 @@ static st_status check_part(const st_merge_request *request, int32_t part, st_pi
 
 st_status st_merge_check(const st_merge_request *given, const void *values, const int64_t *indices, st_merge_request *request) {
     st_status status;
-    if (given == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if ((status = ST_SIZED_READ(st_merge_request, request, given, "request")) != ST_OK) return status;
+    if ((status = ST_READ_STRUCT(st_merge_request, request, given, "request")) != ST_OK) return status;
     if ((status = check_dtype(request->dtype)) != ST_OK) return status;
     if ((status = check_descending(request->descending)) != ST_OK) return status;
     if ((status = check_nan_rule(request->nan_rule)) != ST_OK) return status;

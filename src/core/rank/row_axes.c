@@ -7,7 +7,7 @@
 
 #include "base/checked.h"
 #include "base/overlap.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "rank/request.h"
 
 /* A nonempty array. Axes of one element, and all axes of an output that is not wanted, have stride 0. */
@@ -159,11 +159,11 @@ static void find_row_axes(const st_rank_arrays *arrays, const operand all[OPERAN
 
 st_status st_rank_arrays_check(const st_rank_request *request, const st_rank_arrays *arrays, int32_t max_threads, st_rank_request *resolved,
                                st_rank_buffers *buffers, st_row_axes *rows) {
-    if (request == NULL || request->struct_size != sizeof *request) return st_request_check(request, 1, resolved); /* which names it */
+    if (ST_CHECK_INITIALIZED(st_rank_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if (arrays == NULL) return st_fail(ST_E_ARGUMENT, "arrays is NULL");
     st_rank_arrays given;
     st_rank_request whole = *request;
-    st_status status = ST_SIZED_READ(st_rank_arrays, &given, arrays, "arrays");
+    st_status status = ST_READ_STRUCT(st_rank_arrays, &given, arrays, "arrays");
     if (status == ST_OK) status = count_rows(&given, &whole.rows);
     if (status != ST_OK) return status;
     whole.cols = given.shape[given.axis];

@@ -7,7 +7,7 @@
 #include "base/fail.h"
 #include "base/fast_paths.h"
 #include "base/method_switches.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 
 static _Thread_local st_trace *current;
 
@@ -20,12 +20,10 @@ st_trace *st_swap_trace(st_trace *trace) {
 }
 
 st_status st_trace_begin(st_trace *trace) {
-    if (trace == NULL) return st_fail(ST_E_ARGUMENT, "trace is NULL");
-    if (ST_SIZED_CHECK(st_trace, trace, "trace") != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_SIZE(st_trace, trace, "trace") != ST_OK) return ST_E_ARGUMENT;
     if (current != NULL) return st_fail(ST_E_STATE, "this thread already has a trace; call st_trace_end first");
     if (ST_HAS_PATH_LOGS && st_read_switches() != ST_OK) return ST_E_ARGUMENT;
-    const st_trace cleared = {.keeps_kernel = trace->keeps_kernel};
-    ST_SIZED_WRITE(st_trace, trace, &cleared);
+    *trace = (st_trace){.struct_size = sizeof *trace, .keeps_kernel = trace->keeps_kernel};
     current = trace;
     st_open_path_log();
     return ST_OK;
@@ -33,8 +31,7 @@ st_status st_trace_begin(st_trace *trace) {
 
 void st_trace_end(void) {
     if (current == NULL) return;
-    const int has_paths = current->struct_size >= offsetof(st_trace, paths) + sizeof current->paths;
-    st_close_path_log(has_paths ? current->paths : NULL, has_paths ? sizeof current->paths : 0);
+    st_close_path_log(current->paths, sizeof current->paths);
     current = NULL;
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/checked.h"
 #include "base/fail.h"
+#include "base/struct_size.h"
 #include "spectral/fractional_1d.h"
 
 void st_fft_request_init(st_fft_request *request, int32_t form, int32_t dtype, int32_t dimensions, const int64_t *extents) {
@@ -77,8 +78,7 @@ static int is_one_to_one(const st_view *view) {
 
 static st_status check_view(const char *name, const st_view *view, int is_complex, int64_t size) {
     int64_t low, high;
-    if (view->struct_size != sizeof(st_view))
-        return st_fail(ST_E_ARGUMENT, "%s: struct_size is not that of st_view; start from st_fft_request_init", name);
+    if (st_check_size(view, sizeof *view, name, "start from st_fft_request_init") != ST_OK) return ST_E_ARGUMENT;
     if (view->dimensions < 1 || view->dimensions > ST_VIEW_DIMENSIONS)
         return st_fail(ST_E_ARGUMENT, "%s: %d dimensions; a transform takes 1 to %d", name, view->dimensions, ST_VIEW_DIMENSIONS);
     for (int32_t i = 0; i < view->dimensions; i++)
@@ -133,8 +133,7 @@ static st_status check_extents(const st_fft_request *resolved) {
 }
 
 static st_status check_numbers(const st_fft_request *request) {
-    if (request->struct_size != sizeof *request)
-        return st_fail(ST_E_ARGUMENT, "request: struct_size is not that of st_fft_request; start from st_fft_request_init");
+    if (ST_CHECK_INITIALIZED(st_fft_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     if (request->form < ST_FFT_COMPLEX || request->form > ST_FFT_SPECTRAL_DIFFERINT)
         return st_fail(ST_E_ARGUMENT, "form: %d is not a valid form", request->form);
     if (request->inverse != 0 && request->inverse != 1) return st_fail(ST_E_ARGUMENT, "inverse: %d; give 0 or 1", request->inverse);

@@ -10,7 +10,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/resources.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 
 struct st_conjugate_gradient {
     const st_resources *resources;
@@ -188,7 +188,7 @@ st_status st_conjugate_gradient_solve(st_conjugate_gradient *solver, st_linear_m
     ST_PLAIN_FLOATS;
     if (solver == NULL || matrix == NULL || b == NULL || x == NULL)
         return st_fail(ST_E_ARGUMENT, "%s is NULL", solver == NULL ? "solver" : matrix == NULL ? "matrix" : b == NULL ? "b" : "x");
-    st_status status = solving == NULL ? ST_OK : ST_SIZED_CHECK(st_solving, solving, "solving");
+    st_status status = solving == NULL ? ST_OK : ST_CHECK_SIZE(st_solving, solving, "solving");
     if (status != ST_OK) return status;
     solving_state state = {solver, matrix, preconditioner, user, b, 0, 0, {.struct_size = sizeof(st_solving)}};
     int is_zero = 1, is_reached = 1;
@@ -209,7 +209,7 @@ st_status st_conjugate_gradient_solve(st_conjugate_gradient *solver, st_linear_m
         state.report.residual /= norm;
     }
     for (size_t i = 0; i < solver->size; i++) x[i] = ldexp(solver->solution[i], state.exponent);
-    if (solving != NULL) ST_SIZED_WRITE(st_solving, solving, &state.report);
+    if (solving != NULL) *solving = state.report;
     if (!is_reached)
         return st_fail(ST_E_CONVERGENCE, "after %lld iterations the residual is %g of b, and not %g", (long long)state.report.iterations,
                        state.report.residual, solver->tolerance);

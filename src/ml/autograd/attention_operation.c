@@ -15,6 +15,7 @@
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
 #include "base/min_max.h"
+#include "base/struct_size.h"
 #include "spiraltorch/attention.h"
 
 enum { BLOCK = 64 };
@@ -361,8 +362,7 @@ st_value *st_value_scaled_attention(st_value *q, st_value *k, st_value *v, st_va
     const int records = st_call_of(tape)->mode.recording;
     const int has_gradient = records && (q->wants_gradient || k->wants_gradient || v->wants_gradient);
     if (!check_dtypes(tape, inputs, !has_gradient && q->device != NULL)) return result;
-    if (options == NULL || options->struct_size < sizeof *options)
-        return st_tape_set_error(tape, "attention", ST_E_ARGUMENT, "options is NULL, or its struct_size is not set");
+    if (ST_CHECK_SIZE(st_attention_options, options, "options") != ST_OK) return st_tape_adopt_error(tape, "attention", ST_E_ARGUMENT);
     if (!have_head_axes(&q->tensor, &k->tensor, &v->tensor))
         return refuse_shapes(tape, inputs, "expected batch x heads x positions x features, where the heads of k and v divide those of q");
     const int64_t queries = q->tensor.shape[2], keys = k->tensor.shape[2];

@@ -9,6 +9,7 @@
 
 #include "autograd/pass.h"
 #include "autograd/storage.h"
+#include "base/struct_size.h"
 #include "spiraltorch/gradient_callbacks.h"
 
 /* User code runs as if no pass were under way, so it may use the tape in any way. */
@@ -77,9 +78,10 @@ static st_value *new_node(const st_callback *callback, int32_t input_count, st_v
     st_tape *tape;
     st_value *node;
     if (!st_inputs_anywhere("callback", 0, inputs != NULL ? input_count : 0, inputs, &tape, &node)) return node;
+    if (ST_CHECK_SIZE(st_callback, callback, "callback") != ST_OK) return st_tape_adopt_error(tape, "callback", ST_E_ARGUMENT);
     if (callback->backward == NULL || output_count < 1 || !tape->options.held)
         return st_tape_set_error(tape, "callback", ST_E_ARGUMENT,
-                                 "it needs struct_size, a backward function, at least one output, and a tape with the option `held`");
+                                 "it needs a backward function, at least one output, and a tape with the option `held`");
     node = st_new_value(tape, "callback", tape->options.dtype, 1, (int64_t[]){0}, NULL);
     if (node == NULL) return st_error_value(tape);
     node->reads = ST_READS_SOME;
@@ -91,10 +93,10 @@ static st_value *new_node(const st_callback *callback, int32_t input_count, st_v
     return is_made ? node : st_abandon_result(node);
 }
 
-st_value *st_value_callback(const st_callback *given, int32_t input_count, st_value *const *inputs, int32_t output_count) {
-    const st_callback callback = given != NULL && given->struct_size == sizeof *given ? *given : (st_callback){.struct_size = 0};
-    st_value *node = new_node(&callback, input_count, inputs, output_count);
-    if ((node == NULL || st_is_error_value(node)) && callback.release != NULL) callback.release(callback.user);
+st_value *st_value_callback(const st_callback *callback, int32_t input_count, st_value *const *inputs, int32_t output_count) {
+    const int is_valid = ST_CHECK_SIZE(st_callback, callback, "callback") == ST_OK;
+    st_value *node = new_node(callback, input_count, inputs, output_count);
+    if ((node == NULL || st_is_error_value(node)) && is_valid && callback->release != NULL) callback->release(callback->user);
     return node;
 }
 
@@ -128,8 +130,8 @@ struct st_hook_link {
 };
 
 st_status st_value_add_hook(st_value *value, const st_hook *hook) {
-    if (hook == NULL || hook->struct_size != sizeof *hook || hook->call == NULL)
-        return st_fail(ST_E_ARGUMENT, "hook: it needs struct_size and a function to call");
+    if (ST_CHECK_SIZE(st_hook, hook, "hook") != ST_OK) return ST_E_ARGUMENT;
+    if (hook->call == NULL) return st_fail(ST_E_ARGUMENT, "hook: it needs a function to call");
     if (value == NULL || value->tape == NULL || !value->tape->options.held || !value->wants_gradient)
         return st_fail(ST_E_ARGUMENT, "value must require a gradient, and be on a tape with the option `held`");
     st_hook_link *link = st_tape_try_alloc(value->tape, sizeof *link), *found = NULL;

@@ -2,7 +2,7 @@
 /* custom_operation.c - custom operations (st_value_apply), defined by users or by higher layers of the library. */
 #include "autograd/higher_order.h"
 #include "base/fp_env.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 
 typedef struct own_operation {
     st_operation operation; /* first: the value points here */
@@ -46,20 +46,16 @@ static void release_apply(st_value *value) {
     st_tape_free(value->tape, own);
 }
 
-st_value *st_value_apply(const st_apply *given, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
+st_value *st_value_apply(const st_apply *apply, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
                          const int64_t *shape) {
     ST_PLAIN_FLOATS;
     st_tape *tape;
     st_value *result;
-    st_apply read;
-    const st_apply *const apply = &read;
-    if (given == NULL || ST_SIZED_READ(st_apply, &read, given, "apply") != ST_OK || apply->forward == NULL || apply->name == NULL ||
-        inputs == NULL || count < 1 || count > ST_APPLY_INPUTS) {
-        st_fail(ST_E_ARGUMENT, "apply: it needs struct_size, a name and a forward function, and 1 to %d inputs", ST_APPLY_INPUTS);
+    const int has_size = ST_CHECK_SIZE(st_apply, apply, "apply") == ST_OK;
+    if (!has_size || apply->forward == NULL || apply->name == NULL || inputs == NULL || count < 1 || count > ST_APPLY_INPUTS) {
+        if (has_size) st_fail(ST_E_ARGUMENT, "it needs a name and a forward function, and 1 to %d inputs", ST_APPLY_INPUTS);
         for (int32_t i = 0; inputs != NULL && i < count && i < ST_APPLY_INPUTS; i++)
-            if (inputs[i] != NULL && inputs[i]->tape != NULL)
-                return st_tape_set_error(inputs[i]->tape, "apply", ST_E_ARGUMENT,
-                                         "it needs struct_size, a name and a forward function, and 1 to %d inputs", ST_APPLY_INPUTS);
+            if (inputs[i] != NULL && inputs[i]->tape != NULL) return st_tape_adopt_error(inputs[i]->tape, "apply", ST_E_ARGUMENT);
         return NULL;
     }
     if (!st_inputs_ready(apply->name, count, count, inputs, UINT32_MAX, &tape, &result)) return result;

@@ -11,6 +11,7 @@
 #include "autograd/device/task.h"
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
+#include "base/struct_size.h"
 #include "engine/context_state.h"
 #include "engine/default_context.h"
 #include "spectral/fft_request.h"
@@ -119,7 +120,7 @@ static st_value *fft_rule(st_value *y, st_value *dy, int32_t input) {
 
 /* Validates a request for x, and makes its axes nonnegative. */
 static st_status check_request(const st_value *x, const st_fft_request *given, st_fft_request *resolved) {
-    if (given == NULL || given->struct_size != sizeof *given) return st_fail(ST_E_ARGUMENT, "request: begin with st_fft_request_init");
+    if (ST_CHECK_INITIALIZED(st_fft_request, given, "request") != ST_OK) return ST_E_ARGUMENT;
     if (given->form != ST_FFT_COMPLEX && given->form != ST_FFT_REAL)
         return st_fail(ST_E_ARGUMENT, "request.form is %d; use ST_FFT_COMPLEX or ST_FFT_REAL", given->form);
     if (given->threads < 0) return st_fail(ST_E_ARGUMENT, "request.threads is %d; give a positive count, or 0", given->threads);

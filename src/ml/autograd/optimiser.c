@@ -10,6 +10,7 @@
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/struct_size.h"
 
 /* Default hyperparameters. */
 static const double ADAM_RATE = 1e-3;        /* the learning rate of Adam and its variants */
@@ -42,8 +43,7 @@ static st_status check_rate(double rate) {
 }
 
 st_status st_optimiser_check(const st_optimiser_options *options) {
-    if (options == NULL || options->struct_size != sizeof *options)
-        return st_fail(ST_E_ARGUMENT, "options: begin with st_optimiser_options_init");
+    if (ST_CHECK_INITIALIZED(st_optimiser_options, options, "options") != ST_OK) return ST_E_ARGUMENT;
     if (options->kind < ST_OPTIMISER_PLAIN || options->kind > ST_OPTIMISER_ADADELTA)
         return st_fail(ST_E_ARGUMENT, "options.kind: %d is not a valid ST_OPTIMISER_...", options->kind);
     if (!(options->momentum >= 0 && options->momentum < 1))

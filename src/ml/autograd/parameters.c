@@ -10,6 +10,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/splitmix.h"
+#include "base/struct_size.h"
 
 st_status st_model_create(st_context *context, uint64_t seed, st_model **model) {
     ST_PLAIN_FLOATS;
@@ -73,8 +74,7 @@ static st_status check(const char *name, const st_parameter_options *options) {
         return st_fail(ST_E_ARGUMENT, "name is %s; a parameter needs one", name == NULL ? "NULL" : "empty");
     if (strlen(name) >= ST_NAME_BYTES)
         return st_fail(ST_E_ARGUMENT, "name has %zu bytes; names have up to %d", strlen(name), ST_NAME_BYTES - 1);
-    if (options->struct_size != sizeof *options)
-        return st_fail(ST_E_ARGUMENT, "options.struct_size is %u; begin with st_parameter_options_init", options->struct_size);
+    if (ST_CHECK_INITIALIZED(st_parameter_options, options, "options") != ST_OK) return ST_E_ARGUMENT;
     if (options->dtype != ST_F32 && options->dtype != ST_F64)
         return st_fail(ST_E_ARGUMENT, "options.dtype: %d; parameters are f32 or f64", options->dtype);
     if (options->initial < ST_INITIAL_ZEROS || options->initial > ST_INITIAL_NORMAL)

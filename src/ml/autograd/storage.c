@@ -9,6 +9,7 @@
 #include "autograd/locks.h"
 #include "autograd/primitive_support.h"
 #include "autograd/value_layout.h"
+#include "base/struct_size.h"
 #include "spiraltorch/shared_values.h"
 #include "spiraltorch/value_devices.h"
 #include "spiraltorch/value_views.h"
@@ -227,7 +228,7 @@ st_status st_value_view(const st_value *value, st_dtype *dtype, void **elements,
 
 st_status st_value_storage(const st_value *value, st_storage_info *info) {
     if (value == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is NULL, or the result of a failed operation");
-    if (info == NULL || info->struct_size != sizeof *info) return st_fail(ST_E_ARGUMENT, "info is NULL, or its struct_size is not set");
+    if (ST_CHECK_SIZE(st_storage_info, info, "info") != ST_OK) return ST_E_ARGUMENT;
     const st_value *place = value->successor != NULL ? value->successor : value;
     const st_storage *storage = place->storage;
     const int is_foreign = (storage != NULL ? storage->owned : place->owned) == NULL && st_count_of(place) > 0;
@@ -367,7 +368,7 @@ static const char *describe_loan(const st_tape *tape, st_dtype dtype, char *elem
     const int64_t size = st_tensor_dtype_size(dtype);
     int64_t count = 0, span[2] = {0, -1};
     if (!st_tape_takes(tape, dtype)) return "dtype is not one that this tape takes";
-    if (view == NULL || view->struct_size != sizeof *view) return "view: begin with st_view_init";
+    if (ST_CHECK_INITIALIZED(st_view, view, "view") != ST_OK) return "view is NULL, or does not come from st_view_init";
     if (view->dimensions < 0 || view->dimensions > ST_TENSOR_AXES) return "view has more axes than a tensor can";
     if ((uintptr_t)elements % (uintptr_t)size != 0) return "elements are not aligned to their size";
     st_layout layout = {.axes = view->dimensions};

@@ -7,6 +7,7 @@
 
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
+#include "base/struct_size.h"
 #include "primitives/cursor.h"
 
 enum { MOST_INPUTS = 2 + ST_TENSOR_AXES };
@@ -17,8 +18,8 @@ enum { MOST_INPUTS = 2 + ST_TENSOR_AXES };
 static int check_inputs(const char *name, int32_t before, st_value **inputs, const st_indexing *given, st_indexing *checked, st_tape **tape,
                         st_value **result) {
     if (!st_inputs_placed(name, 1, before, inputs, tape, result)) return 0;
-    if (given == NULL || given->struct_size != sizeof *given || given->indices == NULL)
-        return st_tape_set_error(*tape, name, ST_E_ARGUMENT, "indexing needs its struct_size and indices"), 0;
+    if (ST_CHECK_SIZE(st_indexing, given, "indexing") != ST_OK) return st_tape_adopt_error(*tape, name, ST_E_ARGUMENT), 0;
+    if (given->indices == NULL) return st_tape_set_error(*tape, name, ST_E_ARGUMENT, "indexing.indices is NULL"), 0;
     *checked = *given;
     if ((checked->axis = st_axis_of(*tape, name, inputs[0], given->axis)) < 0) return 0;
     const int32_t most = given->along ? 1 : inputs[0]->tensor.axes - checked->axis;

@@ -12,6 +12,7 @@
 #include "autograd/storage.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/struct_size.h"
 #include "spiraltorch/shared_values.h"
 
 /* ---- tapes ------------------------------------------------------------------------------------------------------------ */
@@ -32,8 +33,7 @@ st_status st_tape_create(st_context *context, const st_tape_options *given, st_t
     *tape = NULL;
     st_tape_options_init(&options);
     if (given != NULL) {
-        if (given->struct_size != sizeof options)
-            return st_fail(ST_E_ARGUMENT, "options.struct_size is %u; begin with st_tape_options_init", given->struct_size);
+        if (ST_CHECK_INITIALIZED(st_tape_options, given, "options") != ST_OK) return ST_E_ARGUMENT;
         options = *given;
     }
     if (options.dtype != ST_F32 && options.dtype != ST_F64)

@@ -2,6 +2,7 @@
 /* view_operations.c - views with arbitrary strides or another dtype. Their gradients are those of regions (region.h). */
 #include "autograd/region.h"
 #include "autograd/storage.h"
+#include "base/struct_size.h"
 #include "spiraltorch/value_views.h"
 
 static const st_operation view_operation = {.name = "view", .back = st_region_back, .rule = st_region_rule, .is_placed = 1};
@@ -136,8 +137,7 @@ st_value *st_value_as_strided(st_value *x, const st_view *view) {
     st_value *result;
     int64_t count, span[2];
     if (!st_inputs_placed("as_strided", 1, 1, &x, &tape, &result)) return result;
-    if (view == NULL || view->struct_size != sizeof *view)
-        return st_tape_set_error(tape, "as_strided", ST_E_ARGUMENT, "view: begin with st_view_init");
+    if (ST_CHECK_INITIALIZED(st_view, view, "view") != ST_OK) return st_tape_adopt_error(tape, "as_strided", ST_E_ARGUMENT);
     const int64_t size = (int64_t)st_size_of(x);
     if (st_shape_check("view", view->dimensions, view->extents, size, &count) != ST_OK)
         return st_tape_adopt_error(tape, "as_strided", ST_E_ARGUMENT);

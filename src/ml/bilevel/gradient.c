@@ -5,7 +5,7 @@
 
 #include "autograd/pass.h"
 #include "base/fp_env.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "bilevel/problem.h"
 
 st_status st_hypergradient_add(const st_bilevel *problem, st_hypergradient *sum, st_value *const *gradients, double factor) {
@@ -81,7 +81,7 @@ static st_status find(st_bilevel *problem, st_hypergradient *sum) {
 st_status st_bilevel_gradient(st_bilevel *problem, st_bilevel_report *report) {
     ST_PLAIN_FLOATS;
     st_bilevel_block block = {NULL, 0};
-    st_status status = report != NULL ? ST_SIZED_CHECK(st_bilevel_report, report, "report") : ST_OK;
+    st_status status = report != NULL ? ST_CHECK_SIZE(st_bilevel_report, report, "report") : ST_OK;
     if (status == ST_OK) status = st_bilevel_begin(problem);
     if (status != ST_OK) return status;
     const size_t sums = problem->hyper_numbers * sizeof(double);
@@ -90,7 +90,7 @@ st_status st_bilevel_gradient(st_bilevel *problem, st_bilevel_report *report) {
     st_hypergradient sum = {.numbers = block.memory, .by_state = (char *)block.memory + sums, .report = {.struct_size = sizeof *report}};
     sum.is_used = (uint8_t *)sum.by_state + problem->state_bytes;
     status = find(problem, &sum);
-    if (report != NULL && (status == ST_OK || status == ST_E_CONVERGENCE)) ST_SIZED_WRITE(st_bilevel_report, report, &sum.report);
+    if (report != NULL && (status == ST_OK || status == ST_E_CONVERGENCE)) *report = sum.report;
     st_tape_clear(problem->tape);
     st_bilevel_restore(problem, problem->before);
     st_bilevel_free(problem, &block);

@@ -7,6 +7,7 @@
 #include "base/checked.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/struct_size.h"
 
 void st_bilevel_options_init(st_bilevel_options *options, int32_t method) {
     if (options == NULL) return;
@@ -35,8 +36,7 @@ static st_status check_steps(const st_bilevel_options *options) {
 }
 
 static st_status check(const st_bilevel_options *options) {
-    if (options == NULL || options->struct_size != sizeof *options)
-        return st_fail(ST_E_ARGUMENT, "options: begin with st_bilevel_options_init");
+    if (ST_CHECK_INITIALIZED(st_bilevel_options, options, "options") != ST_OK) return ST_E_ARGUMENT;
     if (options->method < ST_BILEVEL_CG || options->method > ST_BILEVEL_UNROLLED)
         return st_fail(ST_E_ARGUMENT, "options.method: %d is not a valid ST_BILEVEL_...", options->method);
     if (options->outer == NULL) return st_fail(ST_E_ARGUMENT, "options.outer is NULL; pass the outer (validation) loss");

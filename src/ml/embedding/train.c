@@ -4,7 +4,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "embedding/training.h"
 #include "spiraltorch/measure.h"
 
@@ -15,8 +15,7 @@ void st_embedding_options_init(st_embedding_options *options) {
 }
 
 st_status st_embedding_check_options(const st_embedding_options *options) {
-    if (options->struct_size != sizeof *options)
-        return st_fail(ST_E_ARGUMENT, "options: struct_size is %u; st_embedding_options_init sets it", (unsigned)options->struct_size);
+    if (ST_CHECK_INITIALIZED(st_embedding_options, options, "options") != ST_OK) return ST_E_ARGUMENT;
     const struct {
         const char *name;
         int64_t value, most;
@@ -86,14 +85,14 @@ st_status st_embedding_train(st_context *context, int64_t nodes, int64_t pair_co
     *points = NULL;
     st_embedding_options_init(&defaults);
     if (options == NULL) options = &defaults;
-    st_status status = quality == NULL ? ST_OK : ST_SIZED_CHECK(st_embedding_quality, quality, "quality");
+    st_status status = quality == NULL ? ST_OK : ST_CHECK_SIZE(st_embedding_quality, quality, "quality");
     if (status == ST_OK) status = st_embedding_prepare(context, nodes, pair_count, pairs, options, &hierarchy, points);
     if (status != ST_OK) return status;
     status = st_training_run(context, &hierarchy, options, *points, &found.epochs, &found.loss);
     if (status == ST_OK && quality != NULL) {
         status = st_embedding_measure(context, &hierarchy, options, *points, &found);
         describe(&hierarchy, &found);
-        if (status == ST_OK) ST_SIZED_WRITE(st_embedding_quality, quality, &found);
+        if (status == ST_OK) *quality = found;
     }
     if (status != ST_OK) {
         st_tensor_destroy(*points);

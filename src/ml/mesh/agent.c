@@ -9,6 +9,7 @@
 #include "autograd/parameters.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/struct_size.h"
 #include "spiraltorch/sample.h"
 
 void st_agent_options_init(st_agent_options *options, uint64_t id) {
@@ -95,8 +96,7 @@ st_status st_agent_allocate_totals(st_agent *agent, size_t count, size_t wide) {
 /* ---- its life ----------------------------------------------------------------------------------------------------------------- */
 
 st_status st_agent_open(st_context *context, const st_agent_options *options, st_agent **agent) {
-    if (options == NULL || options->struct_size != sizeof *options)
-        return st_fail(ST_E_ARGUMENT, "options: begin with st_agent_options_init");
+    if (ST_CHECK_INITIALIZED(st_agent_options, options, "options") != ST_OK) return ST_E_ARGUMENT;
     if (!(options->damping >= 1e-6 && options->damping <= 1))
         return st_fail(ST_E_ARGUMENT, "options.damping: %g; it must be from 1e-6 to 1", options->damping);
     if (!(options->part > 0 && options->part <= 1))

@@ -9,7 +9,7 @@
 #include "base/fnv.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "mesh/agent.h"
 
 /* ---- local changes ---- */
@@ -193,7 +193,7 @@ static st_status describe_arrays(st_agent *agent, size_t count, const st_shared_
 }
 
 static st_status read_sharing(const st_sharing_options *given, st_sharing_options *sharing) {
-    const st_status status = given != NULL ? ST_SIZED_READ(st_sharing_options, sharing, given, "sharing") : ST_OK;
+    const st_status status = given != NULL ? ST_READ_STRUCT(st_sharing_options, sharing, given, "sharing") : ST_OK;
     if (status != ST_OK) return status;
     if (!(sharing->share == 0 || (sharing->share >= 1e-30 && sharing->share <= 1e30)))
         return st_fail(ST_E_ARGUMENT, "sharing.share: %g; it must be 0, or from 1e-30 to 1e30", sharing->share);

@@ -5,7 +5,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "mesh/agent.h"
 
 st_link *st_link_find(const st_agent *agent, uint64_t id) {
@@ -187,8 +187,9 @@ st_status st_agent_settle(st_agent *agent, double tolerance) {
 st_status st_agent_get_info(const st_agent *agent, st_agent_info *info) {
     ST_PLAIN_FLOATS;
     if (agent == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "agent or info is NULL");
-    const st_status status = ST_SIZED_CHECK(st_agent_info, info, "info");
-    st_agent_info own = {.is_settled = st_agent_calm(agent) == ST_SETTLED,
+    const st_status status = ST_CHECK_SIZE(st_agent_info, info, "info");
+    st_agent_info own = {.struct_size = sizeof own,
+                         .is_settled = st_agent_calm(agent) == ST_SETTLED,
                          .numbers = (int64_t)agent->count,
                          .refused = agent->refused,
                          .is_joining = agent->options.joins != 0,
@@ -197,19 +198,20 @@ st_status st_agent_get_info(const st_agent *agent, st_agent_info *info) {
                          .scale = st_pace_scale(agent),
                          .has_uneven_finish = st_pace_has_uneven_finish(agent)};
     for (size_t i = 0; i < agent->link_count; i++) own.neighbours += agent->links[i].is_open;
-    if (status == ST_OK) ST_SIZED_WRITE(st_agent_info, info, &own);
+    if (status == ST_OK) *info = own;
     return status;
 }
 
 st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st_neighbour_info *info) {
     ST_PLAIN_FLOATS;
     if (agent == NULL || info == NULL) return st_fail(ST_E_ARGUMENT, "agent or info is NULL");
-    const st_status status = ST_SIZED_CHECK(st_neighbour_info, info, "info");
+    const st_status status = ST_CHECK_SIZE(st_neighbour_info, info, "info");
     int32_t seen = 0;
     for (size_t i = 0; i < agent->link_count && status == ST_OK; i++) {
         const st_link *link = &agent->links[i];
         if (!link->is_open || seen++ != index) continue;
-        const st_neighbour_info own = {.id = link->id,
+        const st_neighbour_info own = {.struct_size = sizeof own,
+                                       .id = link->id,
                                        .is_asked = link->asks,
                                        .awaits = link->awaits,
                                        .is_settled = link->other_calm >= ST_SETTLED,
@@ -218,7 +220,7 @@ st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st_neighb
                                        .pace = link->other_pace,
                                        .version = link->other.number == 0 ? 0 : 1 + link->is_extended,
                                        .has_share = (link->other_traits & ST_HAS_SHARE) != 0};
-        ST_SIZED_WRITE(st_neighbour_info, info, &own);
+        *info = own;
         return ST_OK;
     }
     return status != ST_OK ? status : st_fail(ST_E_ARGUMENT, "index: %d; the agent has %d neighbors", index, seen);

@@ -7,7 +7,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/splitmix.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "mesh/agent.h"
 
 typedef struct letter {
@@ -42,7 +42,7 @@ st_status st_mesh_create(st_context *context, const st_mesh_options *options, st
     st_mesh_options own = {.struct_size = sizeof own};
     if (mesh == NULL) return st_fail(ST_E_ARGUMENT, "mesh is NULL; give the address of a pointer");
     *mesh = NULL;
-    const st_status status = options != NULL ? ST_SIZED_READ(st_mesh_options, &own, options, "options") : ST_OK;
+    const st_status status = options != NULL ? ST_READ_STRUCT(st_mesh_options, &own, options, "options") : ST_OK;
     if (status != ST_OK) return status;
     if (!(own.loss >= 0 && own.loss < 1 && own.doubles >= 0 && own.doubles < 1 && own.late >= 0 && own.late < 1) || own.longest_delay < 0)
         return st_fail(ST_E_ARGUMENT, "options: loss, doubles and late must be in [0, 1), and longest_delay at least 0");

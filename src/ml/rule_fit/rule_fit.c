@@ -22,7 +22,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "engine/context_state.h"
 #include "rule_fit/fit_examples.h"
 #include "spiralk/softlogic.h"
@@ -310,8 +310,8 @@ st_status st_spiralk_fit(st_context *context, const char *text, uint64_t bytes, 
     if (context == NULL || text == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "text");
     if (options == NULL || out == NULL || result == NULL)
         return st_fail(ST_E_ARGUMENT, "%s is NULL", options == NULL ? "options" : out == NULL ? "out" : "result");
-    st_status status = ST_SIZED_READ(st_rule_fit_options, &given, options, "options");
-    if (status == ST_OK) status = ST_SIZED_CHECK(st_rule_fit, result, "result");
+    st_status status = ST_READ_STRUCT(st_rule_fit_options, &given, options, "options");
+    if (status == ST_OK) status = ST_CHECK_SIZE(st_rule_fit, result, "result");
     if (status != ST_OK) return status;
     if (context->heuristics == ST_HEURISTICS_ALL && (!context->rules.book.soft || context->rules.book.mode != ST_SOFT_SUM))
         return st_fail(ST_E_STATE, "weights are fitted for soft rules in mode sum; unset SPIRAL_HEUR_SOFT and SPIRAL_HEUR_MODE");
@@ -319,6 +319,6 @@ st_status st_spiralk_fit(st_context *context, const char *text, uint64_t bytes, 
     status = st_weighted_program_open(&context->resources.host, text, bytes < SIZE_MAX ? (size_t)bytes : SIZE_MAX, &fit.program);
     if (status == ST_OK) status = fit_program(&fit, &given, out, capacity < SIZE_MAX ? (size_t)capacity : SIZE_MAX, &own);
     st_weighted_program_close(&fit.program);
-    if (status == ST_OK) ST_SIZED_WRITE(st_rule_fit, result, &own);
+    if (status == ST_OK) *result = own;
     return status;
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/fp_env.h"
+#include "base/struct_size.h"
 #include "engine/context_state.h"
 #include "rank/reference.h"
 #include "rank/request.h"
@@ -18,8 +19,8 @@ int st_selection_fail(st_tape *tape, const char *name, st_status status) {
 /* Completes a request with a shape and a dtype, and checks it. */
 static int check_request(const char *name, st_tape *tape, const st_rank_request *given, st_dtype dtype, int64_t rows, int64_t cols,
                          st_rank_request *asked) {
-    if (given == NULL || given->struct_size != sizeof *given) {
-        st_tape_set_error(tape, name, ST_E_ARGUMENT, "request: begin with st_rank_request_init");
+    if (ST_CHECK_INITIALIZED(st_rank_request, given, "request") != ST_OK) {
+        st_tape_adopt_error(tape, name, ST_E_ARGUMENT);
         return 0;
     }
     st_rank_request request = *given;

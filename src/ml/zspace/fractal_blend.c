@@ -7,6 +7,7 @@
 
 #include "base/fail.h"
 #include "base/resources.h"
+#include "base/struct_size.h"
 #include "tensor/operands.h"
 #include "tensor/row_kernels.h"
 
@@ -63,8 +64,7 @@ void st_copy_rows(size_t rows, size_t cols, float *to, size_t to_stride, const f
 
 st_status st_patch_check(const st_fractal_patch *patch, const char *name, size_t rows, size_t cols) {
     if (patch == NULL) return st_fail(ST_E_ARGUMENT, "%s: is NULL", name);
-    if (patch->struct_size != sizeof *patch)
-        return st_fail(ST_E_ARGUMENT, "%s.struct_size is %u; set it to sizeof(st_fractal_patch)", name, patch->struct_size);
+    if (ST_CHECK_SIZE(st_fractal_patch, patch, name) != ST_OK) return ST_E_ARGUMENT;
     if (patch->relation == NULL)
         return st_fail(ST_E_ARGUMENT, "%s.relation: is NULL; give a tensor of %zu x %zu", name, rows, cols);
     if (!st_operand_has_floats(patch->relation)) return st_operand_refused("relation", patch->relation);

@@ -13,7 +13,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/resources.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 
 typedef struct slot {
     float *row;        /* the relation, behind room for what stands before it in a file */
@@ -318,7 +318,7 @@ st_status st_fractal_pop(st_fractal_scheduler *scheduler, st_fractal_patch *patc
 st_status st_fractal_get_counts(st_fractal_scheduler *scheduler, st_fractal_counts *counts) {
     if (scheduler == NULL || counts == NULL)
         return st_fail(ST_E_ARGUMENT, "%s: is NULL", scheduler == NULL ? "scheduler" : "counts");
-    st_status status = ST_SIZED_CHECK(st_fractal_counts, counts, "counts");
+    st_status status = ST_CHECK_SIZE(st_fractal_counts, counts, "counts");
     if (status == ST_OK) status = st_fractal_check_fork(scheduler);
     if (status != ST_OK) return status;
     pthread_mutex_lock(&scheduler->mutex);
@@ -328,7 +328,7 @@ st_status st_fractal_get_counts(st_fractal_scheduler *scheduler, st_fractal_coun
                                    .recycled = (int64_t)scheduler->recycled,
                                    .resident = (int64_t)resident(scheduler)};
     pthread_mutex_unlock(&scheduler->mutex);
-    ST_SIZED_WRITE(st_fractal_counts, counts, &own);
+    *counts = own;
     return ST_OK;
 }
 

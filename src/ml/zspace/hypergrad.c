@@ -10,6 +10,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/struct_size.h"
 #include "tensor/operands.h"
 
 /* Numbers up to here can be squared and added up in float without overflow of what the steps compute in double. */
@@ -23,10 +24,7 @@ static const st_hypergrad_kernels *kernels_for(st_isa isa) {
 }
 
 static st_status check_options(const st_hypergrad_options *options) {
-    if (options == NULL) return st_fail(ST_E_ARGUMENT, "options is NULL");
-    if (options->struct_size != sizeof *options)
-        return st_fail(ST_E_ARGUMENT, "options: struct_size is %u; set it to sizeof(st_hypergrad_options)",
-                       (unsigned)options->struct_size);
+    if (ST_CHECK_INITIALIZED(st_hypergrad_options, options, "options") != ST_OK) return ST_E_ARGUMENT;
     if (options->optimiser < ST_OPTIMISER_PLAIN || options->optimiser > ST_OPTIMISER_ADAM)
         return st_fail(ST_E_ARGUMENT, "options.optimiser: %d is not a valid optimizer", (int)options->optimiser);
     if (options->step != ST_STEP_GEODESIC && options->step != ST_STEP_RETRACTION)

@@ -6,7 +6,7 @@
 
 #include "base/dispatch.h"
 #include "base/fail.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "tensor/operands.h"
 #include "zspace/ball.h"
 
@@ -18,8 +18,7 @@ static const st_ranking_kernels *kernels_for(st_isa isa) {
 }
 
 st_status st_ranking_read(const st_ranking_lists *given, size_t point_count, st_ranking_lists *lists) {
-    if (given == NULL) return st_fail(ST_E_ARGUMENT, "lists is NULL");
-    const st_status status = ST_SIZED_READ(st_ranking_lists, lists, given, "lists");
+    const st_status status = ST_READ_STRUCT(st_ranking_lists, lists, given, "lists");
     if (status != ST_OK) return status;
     if (lists->count < 0) return st_fail(ST_E_ARGUMENT, "lists: count is %lld", (long long)lists->count);
     if (lists->count == 0) return ST_OK;

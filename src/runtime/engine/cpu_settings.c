@@ -4,7 +4,7 @@
 
 #include "base/environment.h"
 #include "base/fail.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "engine/settings.h"
 
 /* Digits alone: no sign, no locale, no hexadecimal. */
@@ -36,7 +36,7 @@ st_status st_cpu_settings_read(const st_context_options *options, st_settings *s
     memset(settings, 0, sizeof *settings);
     if (options != NULL) {
         st_context_options *given = &settings->options;
-        const st_status status = ST_SIZED_READ(st_context_options, given, options, "options");
+        const st_status status = ST_READ_STRUCT(st_context_options, given, options, "options");
         if (status != ST_OK) return status;
         if (given->threads < 0 || given->threads > ST_MOST_THREADS)
             return st_fail(ST_E_ARGUMENT, "options.threads is %d; use 0 for the default, or 1 to %d", given->threads, ST_MOST_THREADS);

@@ -6,7 +6,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "engine/context_state.h"
 
 /* If discovery fails, the five devices that always appear are counted, and st_device_at reports the error. */
@@ -19,7 +19,7 @@ st_status st_device_at(const st_context *context, int32_t position, st_device_in
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     if (info == NULL) return st_fail(ST_E_ARGUMENT, "info is NULL");
     const int is_cpu = position == ST_BACKEND_CPU - 1;
-    st_status status = ST_SIZED_CHECK(st_device_info, info, "info");
+    st_status status = ST_CHECK_SIZE(st_device_info, info, "info");
     if (status == ST_OK && !is_cpu) status = st_gpus_discover(context);
     if (status != ST_OK) return status;
     if (position < 0 || position >= st_discovered_device_count(context))
@@ -33,7 +33,7 @@ st_status st_device_at(const st_context *context, int32_t position, st_device_in
         snprintf(own.backend, sizeof own.backend, "wgpu");
         snprintf(own.reason, sizeof own.reason, "an alias of mps:0");
     }
-    ST_SIZED_WRITE(st_device_info, info, &own);
+    *info = own;
     return ST_OK;
 }
 

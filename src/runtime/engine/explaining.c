@@ -6,7 +6,7 @@
 
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/gpu_substitutes.h"
 #include "engine/default_context.h"
 #include "engine/online_tuning.h"
@@ -29,7 +29,7 @@ struct scene {
 
 static st_status look(const st_context *context, const st_rank_request *request, const st_plan_place *place, struct scene *scene) {
     st_plan_place own = {.struct_size = sizeof own};
-    st_status status = place == NULL ? ST_OK : ST_SIZED_READ(st_plan_place, &own, place, "place");
+    st_status status = place == NULL ? ST_OK : ST_READ_STRUCT(st_plan_place, &own, place, "place");
     if (status != ST_OK) return status;
     if (own.identity != NULL && strlen(own.identity) >= sizeof scene->identity)
         return st_fail(ST_E_ARGUMENT, "place.identity has %zu bytes; it may have up to %zu", strlen(own.identity), sizeof scene->identity - 1);
@@ -154,7 +154,7 @@ st_status st_plan_rules_cost(st_context *context, const st_rank_request *request
     st_rules_cost own = {.struct_size = sizeof own, .factor = 1};
     if (cost == NULL) return st_fail(ST_E_ARGUMENT, "cost is NULL");
     context = st_context_or_default(context);
-    st_status status = ST_SIZED_CHECK(st_rules_cost, cost, "cost");
+    st_status status = ST_CHECK_SIZE(st_rules_cost, cost, "cost");
     if (status == ST_OK) status = look(context, request, place, &scene);
     if (status == ST_OK) status = decide(&scene, &plan, &decision);
     if (status != ST_OK) return status;
@@ -163,7 +163,7 @@ st_status st_plan_rules_cost(st_context *context, const st_rank_request *request
         own.line = decision.slowed_by.number;
         snprintf(own.rules, sizeof own.rules, "%s", decision.slowed_by.place);
     }
-    ST_SIZED_WRITE(st_rules_cost, cost, &own);
+    *cost = own;
     return ST_OK;
 }
 

@@ -4,7 +4,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/gpu_rules.h"
 #include "engine/memories.h"
 #include "gpu/merge_program.h"
@@ -118,7 +118,7 @@ st_status st_gpu_prepare_merge(st_context *context, const char *device, const st
     if (merge == NULL) return st_fail(ST_E_ARGUMENT, "merge is NULL; give the address of a pointer");
     *merge = NULL;
     if (context == NULL || device == NULL || request == NULL) return st_fail(ST_E_ARGUMENT, "context, device or request is NULL");
-    st_status status = ST_SIZED_READ(st_gpu_merge_request, &own, request, "request");
+    st_status status = ST_READ_STRUCT(st_gpu_merge_request, &own, request, "request");
     if (status == ST_OK) status = check_request(&own);
     if (status == ST_OK) status = lay_out(&own, &merging);
     if (status != ST_OK) return status;
@@ -159,7 +159,7 @@ st_status st_gpu_run_merge(const st_gpu_merge *merge, const st_gpu_merge_buffers
     ST_PLAIN_FLOATS;
     st_gpu_merge_buffers own;
     if (merge == NULL || buffers == NULL) return st_fail(ST_E_ARGUMENT, "merge or buffers is NULL");
-    st_status status = ST_SIZED_READ(st_gpu_merge_buffers, &own, buffers, "buffers");
+    st_status status = ST_READ_STRUCT(st_gpu_merge_buffers, &own, buffers, "buffers");
     const st_memory_place *const given[] = {&own.part_values, &own.part_indices, &own.values, &own.indices};
     st_backend_place places[ST_MERGE_PLACES] = {[ST_MERGE_TABLE] = {merge->table->handle, 0}};
     for (int i = 0; i < ST_MERGE_TABLE && status == ST_OK; i++) status = check_place(merge, given, i, &places[i]);

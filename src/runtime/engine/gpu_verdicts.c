@@ -15,7 +15,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "io/lock_file.h"
 #include "io/state_folder.h"
 #include "spiraltorch/io.h"
@@ -130,8 +130,7 @@ st_status st_device_record_verdict(const st_device_info *device, int32_t verdict
     ST_PLAIN_FLOATS;
     st_device_info info;
     st_host host;
-    if (device == NULL) return st_fail(ST_E_ARGUMENT, "device is NULL");
-    st_status status = ST_SIZED_READ(st_device_info, &info, device, "device");
+    st_status status = ST_READ_STRUCT(st_device_info, &info, device, "device");
     if (status != ST_OK) return status;
     if (verdict < ST_VERDICT_PASSED || verdict > ST_VERDICT_TUNED)
         return st_fail(ST_E_ARGUMENT, "verdict is %d; use one of ST_VERDICT_*", verdict);

@@ -13,7 +13,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/overlap.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "cpu/cpu_backend.h"
 #include "engine/default_context.h"
 #include "engine/quantiles.h"
@@ -239,8 +239,7 @@ static st_status check_buffers(const st_rank_request *resolved, const extent *al
                                st_rank_buffers *checked) {
     st_rank_request whole = *resolved;
     st_rank_buffers given;
-    if (buffers == NULL) return st_fail(ST_E_ARGUMENT, "buffers is NULL");
-    st_status status = ST_SIZED_READ(st_rank_buffers, &given, buffers, "buffers");
+    st_status status = ST_READ_STRUCT(st_rank_buffers, &given, buffers, "buffers");
     if (status != ST_OK) return status;
 
     if (given.row_list != NULL || given.lengths != NULL)
@@ -271,8 +270,7 @@ st_status st_group_rank(st_context *context, const st_rank_request *request, con
     extent all;
 
     context = st_context_or_default(context);
-    if (request == NULL || request->struct_size != sizeof *request)
-        return st_request_check(request, 1, &resolved); /* which reports the error */
+    if (ST_CHECK_INITIALIZED(st_rank_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
 
     st_status status = measure(request->rows, offsets, &all);
     if (status == ST_OK) status = check_request(context, request, &all, &resolved);
@@ -347,7 +345,7 @@ st_status st_group_quantiles(st_context *context, const st_quantile_request *req
     size_t bytes;
 
     context = st_context_or_default(context);
-    if (request == NULL || request->struct_size != sizeof *request) return st_quantiles_check(context, request, input, q, values);
+    if (ST_CHECK_INITIALIZED(st_quantile_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     st_status status = measure(request->rows, offsets, &all);
     if (status == ST_OK) status = check_quantiles(context, request, &all, input, q, values, &resolved);
     if (status != ST_OK || request->rows == 0 || request->count == 0) return status;

@@ -9,7 +9,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/choice_fields.h"
 #include "device/gpu_matmul_model.h"
 #include "device/gpu_substitutes.h"
@@ -65,10 +65,8 @@ st_status st_tuner_create(st_context *context, const st_tuner_options *options, 
     if (tuner == NULL) return st_fail(ST_E_ARGUMENT, "tuner is NULL; give the address of a pointer");
     *tuner = NULL;
     if (context == NULL || options == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "options");
-    st_tuner_options given;
-    st_status status = ST_SIZED_READ(st_tuner_options, &given, options, "options");
+    st_status status = ST_CHECK_SIZE(st_tuner_options, options, "options");
     if (status != ST_OK) return status;
-    options = &given;
     if (!(options->limit_ns >= 0)) return st_fail(ST_E_ARGUMENT, "options.limit_ns is %g; it must be at least 0", options->limit_ns);
     if (!(options->admission_ns >= 0))
         return st_fail(ST_E_ARGUMENT, "options.admission_ns is %g; it must be at least 0", options->admission_ns);

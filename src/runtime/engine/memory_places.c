@@ -4,7 +4,7 @@
 
 #include "base/checked.h"
 #include "base/fail.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "engine/memories.h"
 #include "rank/request.h"
 
@@ -60,10 +60,7 @@ st_status st_memory_buffers_check(const st_context *context, int32_t position, c
                                   const st_memory_buffers *buffers, st_backend_buffers *checked) {
     int64_t low, high;
     st_status status = ST_OK;
-    if (buffers == NULL) return st_fail(ST_E_ARGUMENT, "buffers is NULL");
-    st_memory_buffers given;
-    if ((status = ST_SIZED_READ(st_memory_buffers, &given, buffers, "buffers")) != ST_OK) return status;
-    buffers = &given;
+    if ((status = ST_CHECK_SIZE(st_memory_buffers, buffers, "buffers")) != ST_OK) return status;
     const int listed = buffers->row_list.memory != NULL;
     if (listed && buffers->row_list_count < 0)
         return st_fail(ST_E_ARGUMENT, "row_list_count is %lld; it must be at least 0", (long long)buffers->row_list_count);

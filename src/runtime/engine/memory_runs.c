@@ -2,7 +2,7 @@
 /* memory_runs.c - selections and bands on a device's own memory. */
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "engine/memories.h"
 #include "engine/planning.h"
 #include "engine/resident_tuning.h"
@@ -80,10 +80,7 @@ st_status st_band_compact_on(st_context *context, const st_band_request *request
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     st_status status = st_band_request_check(request, context->resources.threads, &resolved);
     if (status != ST_OK) return status;
-    if (places == NULL) return st_fail(ST_E_ARGUMENT, "places is NULL");
-    st_band_places given;
-    if ((status = ST_SIZED_READ(st_band_places, &given, places, "places")) != ST_OK) return status;
-    places = &given;
+    if ((status = ST_CHECK_SIZE(st_band_places, places, "places")) != ST_OK) return status;
     if (resolved.rows == 0) return ST_OK;
     if (places->starts.memory == NULL) return st_fail(ST_E_ARGUMENT, "starts.memory is NULL");
     const int32_t position = places->starts.memory->position;

@@ -6,6 +6,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
+#include "base/struct_size.h"
 #include "device/caps.h"
 #include "device/choice_fields.h"
 #include "engine/cpu_context.h"
@@ -202,8 +203,7 @@ st_status st_plan_revise(const st_context *context, const st_plan *plan, st_plan
     st_status status;
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
     if (plan == NULL) return st_fail(ST_E_ARGUMENT, "plan is NULL");
-    if (plan->struct_size != sizeof *plan)
-        return st_fail(ST_E_ARGUMENT, "plan.struct_size is %u; make the plan with st_plan_request", plan->struct_size);
+    if (st_check_size(plan, sizeof *plan, "plan", "make the plan with st_plan_request") != ST_OK) return ST_E_ARGUMENT;
     if (memchr(plan->device, '\0', sizeof plan->device) == NULL || memchr(plan->kernel, '\0', sizeof plan->kernel) == NULL)
         return st_fail(ST_E_ARGUMENT, "plan.device or plan.kernel is not a string; make the plan with st_plan_request");
     *revised = *plan;

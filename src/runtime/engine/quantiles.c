@@ -12,7 +12,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/output_strides.h"
-#include "base/request_size.h"
+#include "base/struct_size.h"
 #include "engine/cpu_context.h"
 #include "engine/quantiles.h"
 #include "engine/statistic_job.h"
@@ -197,8 +197,7 @@ static st_status check_shape(const st_context *context, const st_quantile_reques
 static st_status check(const st_context *context, const st_quantile_request *request, const st_quantile_formula *formula, const void *input,
                        const double *q, const void *values) {
     int64_t down, across, bytes;
-    if (request == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL");
-    if (ST_CHECK_REQUEST_SIZE(st_quantile_request, request) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_quantile_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
     const st_status status = check_shape(context, request);
     if (status != ST_OK) return status;
 
@@ -334,8 +333,7 @@ st_status st_quantiles_by_formula(st_context *context, const st_quantile_request
                                   const void *input, const double *q, void *values) {
     ST_PLAIN_FLOATS;
     if (formula == NULL) return st_fail(ST_E_ARGUMENT, "formula is NULL; for the methods' own formulas, use st_quantiles");
-    if (formula->struct_size != sizeof *formula)
-        return st_fail(ST_E_ARGUMENT, "formula.struct_size is %u; set it to sizeof(st_quantile_formula)", formula->struct_size);
+    if (ST_CHECK_SIZE(st_quantile_formula, formula, "formula") != ST_OK) return ST_E_ARGUMENT;
     if (formula->combine == NULL) return st_fail(ST_E_ARGUMENT, "formula.combine is NULL");
     if (!st_is_float(formula->result))
         return st_fail(ST_E_ARGUMENT, "formula.result is %d; use a float type, ST_F32 (1) to ST_BF16 (4)", formula->result);

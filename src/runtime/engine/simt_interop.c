@@ -5,7 +5,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/output_strides.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/gpu_rules.h"
 #include "engine/gpu_quantiles.h"
 #include "engine/memories.h"
@@ -179,8 +179,7 @@ static st_status run_quantiles(const st_gpu_prepared *prepared, const st_memory_
     st_backend_buffers checked = {0};
     st_memory_buffers given;
     int64_t low, high;
-    if (buffers == NULL) return st_fail(ST_E_ARGUMENT, "buffers is NULL");
-    st_status status = ST_SIZED_READ(st_memory_buffers, &given, buffers, "buffers");
+    st_status status = ST_READ_STRUCT(st_memory_buffers, &given, buffers, "buffers");
     if (status != ST_OK) return status;
     if (given.indices.memory != NULL || given.lengths.memory != NULL || given.row_list.memory != NULL || given.values_stride != 0)
         return st_fail(ST_E_ARGUMENT, "buffers: quantiles take only input and values; the strides of values are in the request");

@@ -9,7 +9,7 @@
 
 #include "base/default_json_parser.h"
 #include "base/fp_env.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "engine/measuring.h"
 #include "engine/tuned_results.h"
 #include "rank/request.h"
@@ -188,7 +188,7 @@ st_status st_tune(st_context *context, st_plan *plan, const st_rank_buffers *buf
     if (buffers == NULL) return st_fail(ST_E_ARGUMENT, "buffers is NULL");
     if (!(seconds > 0)) return st_fail(ST_E_ARGUMENT, "seconds is %g; it must be above 0", seconds);
 
-    st_status status = ST_SIZED_READ(st_rank_buffers, &job.buffers, buffers, "buffers");
+    st_status status = ST_READ_STRUCT(st_rank_buffers, &job.buffers, buffers, "buffers");
     if (status == ST_OK) status = read_target(&job, plan);
     if (status != ST_OK || job.target.request.rows == 0 || job.target.request.k == 0) return status;
 

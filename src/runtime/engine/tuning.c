@@ -4,7 +4,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "engine/context_state.h"
 #include "spiraltorch/tune.h"
 #include "table/identity.h"
@@ -13,7 +13,7 @@ st_status st_survey_device_of(const st_context *context, const char *device, st_
     ST_PLAIN_FLOATS;
     int32_t position;
     if (context == NULL || found == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", context == NULL ? "context" : "found");
-    st_status status = ST_SIZED_CHECK(st_survey_device, found, "found");
+    st_status status = ST_CHECK_SIZE(st_survey_device, found, "found");
     if (status == ST_OK) status = st_device_find(context, device, &position);
     if (status != ST_OK) return status;
     const st_registered *registered = &context->registry.items[position];
@@ -25,6 +25,6 @@ st_status st_survey_device_of(const st_context *context, const char *device, st_
     memcpy(own.driver, identity.driver, sizeof own.driver);
     memcpy(own.isa, identity.isa, sizeof own.isa);
     memcpy(own.kernel_hash, identity.kernel_hash, sizeof own.kernel_hash);
-    ST_SIZED_WRITE(st_survey_device, found, &own);
+    *found = own;
     return ST_OK;
 }

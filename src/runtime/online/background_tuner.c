@@ -82,9 +82,7 @@ static void read_log(st_tuner_thread *self) {
 static void write_log(st_tuner_thread *self, st_observation *pairs, int32_t count) {
     size_t used = 0;
     for (st_observation *pair = pairs; pair < pairs + count; pair++) {
-        const int32_t position = (int32_t)pair->request.struct_size; /* learner.c's keep_pair */
-        pair->request.struct_size = sizeof pair->request;
-        st_own_device_key(st_thread_device(self, position), pair->form, pair->device);
+        st_own_device_key(st_thread_device(self, pair->position), pair->form, pair->device);
         (void)st_arms_add(&self->arms, pair, NULL);
         used += st_observation_write(pair, self->lines + used);
     }

@@ -299,9 +299,8 @@ static void keep_pair(st_learner *learner, const st_turn *turn, const st_rank_re
                              .incumbent_ns = ns[ST_RUNNER],
                              .challenger_ns = ns[ST_CHALLENGER],
                              .challenger_first = turn->first == ST_CHALLENGER,
-                             .form = key->form};
-    /* Borrow struct_size to pass the device's index. write_log in background_tuner.c looks up the device's name and restores the field. */
-    pair->request.struct_size = (uint32_t)key->position;
+                             .form = key->form,
+                             .position = key->position};
 }
 
 /* Counts the pair for the other machines. Its runs also count as timings, unless they lack the copies that other calls' times include. */

@@ -24,6 +24,7 @@ typedef struct st_observation {
     double incumbent_ns, challenger_ns;
     int32_t challenger_first; /* which of them ran first */
     int32_t form;             /* call_form.h; the log has it in `device` */
+    int32_t position;         /* the device's index, until the tuner's thread fills in `device`; not in the log */
 } st_observation;
 
 /* Returns the bucket that a pair belongs to. */

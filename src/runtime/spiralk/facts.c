@@ -6,8 +6,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/request_size.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/caps.h"
 #include "rank/request.h"
 #include "spiraltorch/spiralk.h"
@@ -17,8 +16,8 @@ st_status st_spiralk_facts_of(const st_rank_request *request, const st_device_ca
     ST_PLAIN_FLOATS;
     if (request == NULL || caps == NULL || facts == NULL)
         return st_fail(ST_E_ARGUMENT, "%s is NULL", request == NULL ? "request" : caps == NULL ? "caps" : "facts");
-    if (ST_CHECK_REQUEST_SIZE(st_rank_request, request) != ST_OK) return ST_E_ARGUMENT;
-    st_status status = ST_SIZED_CHECK(st_spiralk_facts, facts, "facts");
+    if (ST_CHECK_INITIALIZED(st_rank_request, request, "request") != ST_OK) return ST_E_ARGUMENT;
+    st_status status = ST_CHECK_SIZE(st_spiralk_facts, facts, "facts");
     if (status != ST_OK) return status;
     if (st_dtype_size(request->dtype) == 0) return st_fail(ST_E_ARGUMENT, "request.dtype: %d is invalid", request->dtype);
     if (request->kind < ST_TOPK || request->kind > ST_MATMUL)
@@ -54,14 +53,14 @@ st_status st_spiralk_facts_of(const st_rank_request *request, const st_device_ca
     own.is_int = !is_float;
     own.fft = request->kind == ST_FFT;
     own.matmul = request->kind == ST_MATMUL;
-    ST_SIZED_WRITE(st_spiralk_facts, facts, &own);
+    *facts = own;
     return ST_OK;
 }
 
 st_status st_spiralk_identity(const st_device_info *info, char text[256]) {
     ST_PLAIN_FLOATS;
     if (info == NULL || text == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", info == NULL ? "info" : "text");
-    const st_status status = ST_SIZED_CHECK(st_device_info, info, "info");
+    const st_status status = ST_CHECK_SIZE(st_device_info, info, "info");
     if (status != ST_OK) return status;
     size_t name = strlen(info->name);
     /* A key need not have the parentheses of a CPU's instruction set. */

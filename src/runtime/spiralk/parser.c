@@ -10,7 +10,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/show_text.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "base/utf8.h"
 #include "spiralk/learned_line.h"
 #include "spiralk/prepare.h"
@@ -378,11 +378,11 @@ st_status st_spiralk_compile(const st_host *host, const char *text, uint64_t byt
     if (out == NULL) return st_fail(ST_E_ARGUMENT, "program is NULL; give the address of a pointer");
     *out = NULL;
     if (text == NULL && bytes > 0) return st_fail(ST_E_ARGUMENT, "text is NULL but bytes is %llu", (unsigned long long)bytes);
-    if (error != NULL) status = ST_SIZED_CHECK(st_spiralk_error, error, "error");
+    if (error != NULL) status = ST_CHECK_SIZE(st_spiralk_error, error, "error");
     if (status == ST_OK) status = st_host_resolve(host, &resolved);
     if (status != ST_OK) return status;
     status = compile(&resolved, text, bytes, out, &own);
-    if (status == ST_E_FORMAT && error != NULL) ST_SIZED_WRITE(st_spiralk_error, error, &own);
+    if (status == ST_E_FORMAT && error != NULL) *error = own;
     return status;
 }
 
@@ -399,13 +399,12 @@ void st_spiralk_free(st_spiralk *program) {
 
 st_status st_spiralk_count(const st_spiralk *program, st_spiralk_counts *counts) {
     if (program == NULL) return st_fail(ST_E_ARGUMENT, "program is NULL");
-    if (counts == NULL) return st_fail(ST_E_ARGUMENT, "counts is NULL");
-    const st_status status = ST_SIZED_CHECK(st_spiralk_counts, counts, "counts");
+    const st_status status = ST_CHECK_SIZE(st_spiralk_counts, counts, "counts");
     if (status != ST_OK) return status;
     const st_spiralk_counts own = {.struct_size = sizeof own,
                                    .hard = program->of_kind[ST_STATEMENT_HARD],
                                    .soft = program->of_kind[ST_STATEMENT_SOFT],
                                    .penalties = program->of_kind[ST_STATEMENT_PENALTY]};
-    ST_SIZED_WRITE(st_spiralk_counts, counts, &own);
+    *counts = own;
     return ST_OK;
 }

@@ -6,7 +6,7 @@
 
 #include "base/fail.h"
 #include "base/fp_env.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/choice_fields.h"
 #include "spiralk/operate.h"
 
@@ -245,7 +245,7 @@ st_status st_spiralk_evaluate(const st_spiralk *program, const st_spiralk_facts 
         return st_fail(ST_E_ARGUMENT, "%s is NULL",
                        program == NULL ? "program" : facts == NULL ? "facts" : hard == NULL ? "hard" : "count");
     st_spiralk_facts given;
-    st_status status = ST_SIZED_READ(st_spiralk_facts, &given, facts, "facts");
+    st_status status = ST_READ_STRUCT(st_spiralk_facts, &given, facts, "facts");
     if (status != ST_OK) return status;
     if (capacity < 0 || (soft == NULL && capacity > 0))
         return st_fail(ST_E_ARGUMENT, "capacity is %d with soft %s; use soft NULL with capacity 0 to count", capacity,

@@ -6,7 +6,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "spiralk/parser.h"
 
 /* Further warnings are dropped. A generated program can have very many, and nobody would read them all. */
@@ -106,10 +106,10 @@ int32_t st_spiralk_warning_count(const st_spiralk *program) { return program == 
 
 st_status st_spiralk_warning_at(const st_spiralk *program, int32_t position, st_spiralk_error *warning) {
     if (program == NULL || warning == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", program == NULL ? "program" : "warning");
-    const st_status status = ST_SIZED_CHECK(st_spiralk_error, warning, "warning");
+    const st_status status = ST_CHECK_SIZE(st_spiralk_error, warning, "warning");
     if (status != ST_OK) return status;
     if (position < 0 || position >= program->warning_count)
         return st_fail(ST_E_ARGUMENT, "position is %d; there are %d warnings", position, program->warning_count);
-    ST_SIZED_WRITE(st_spiralk_error, warning, &program->warnings[position]);
+    *warning = program->warnings[position];
     return ST_OK;
 }

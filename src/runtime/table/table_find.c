@@ -5,7 +5,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "rank/request.h"
 #include "table/table.h"
 
@@ -209,11 +209,11 @@ int32_t st_table_count(const st_table *table) { return table == NULL ? 0 : table
 
 st_status st_table_at(const st_table *table, int32_t position, st_table_entry *entry) {
     if (table == NULL || entry == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", table == NULL ? "table" : "entry");
-    const st_status status = ST_SIZED_CHECK(st_table_entry, entry, "entry");
+    const st_status status = ST_CHECK_SIZE(st_table_entry, entry, "entry");
     if (status != ST_OK) return status;
     if (position < 0 || position >= table->count)
         return st_fail(ST_E_ARGUMENT, "position is %d; there are %d entries", position, table->count);
-    ST_SIZED_WRITE(st_table_entry, entry, &table->entries[position]);
+    *entry = table->entries[position];
     return ST_OK;
 }
 

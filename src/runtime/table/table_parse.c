@@ -13,7 +13,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "base/utf8.h"
 #include "device/choice_fields.h"
 #include "spiraltorch/number.h"
@@ -24,7 +24,7 @@ static st_status check_arguments(const st_host *host, const char *text, const ch
     if (table == NULL) return st_fail(ST_E_ARGUMENT, "table is NULL; give the address of a pointer");
     *table = NULL;
     if (text == NULL || name == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", text == NULL ? "text" : "name");
-    const st_status status = problem == NULL ? ST_OK : ST_SIZED_CHECK(st_table_problem, problem, "problem");
+    const st_status status = problem == NULL ? ST_OK : ST_CHECK_SIZE(st_table_problem, problem, "problem");
     return status == ST_OK ? st_host_resolve(host, resolved) : status;
 }
 
@@ -403,7 +403,7 @@ st_status st_table_parse(const st_host *host, const st_json_parser *parser, cons
         (*table)->unknown = reader.unknown;
         memcpy((*table)->unknown_name, reader.unknown_name, sizeof reader.unknown_name);
     } else if (status == ST_E_FORMAT && problem != NULL) {
-        ST_SIZED_WRITE(st_table_problem, problem, &reader.problem);
+        *problem = reader.problem;
     }
     return status;
 }

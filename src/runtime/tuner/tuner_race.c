@@ -6,7 +6,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/splitmix.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "spiraltorch/tune.h"
 #include "tuner/tuner_statistics.h"
 
@@ -302,9 +302,9 @@ st_status st_race(const st_race_options *options, const st_race_calls *calls, st
     st_race_result own = {.struct_size = sizeof own};
     if (options == NULL || calls == NULL || result == NULL)
         return st_fail(ST_E_ARGUMENT, "%s is NULL", options == NULL ? "options" : calls == NULL ? "calls" : "result");
-    st_status status = ST_SIZED_READ(st_race_options, &own_options, options, "options");
-    if (status == ST_OK) status = ST_SIZED_READ(st_race_calls, &own_calls, calls, "calls");
-    if (status == ST_OK) status = ST_SIZED_CHECK(st_race_result, result, "result");
+    st_status status = ST_READ_STRUCT(st_race_options, &own_options, options, "options");
+    if (status == ST_OK) status = ST_READ_STRUCT(st_race_calls, &own_calls, calls, "calls");
+    if (status == ST_OK) status = ST_CHECK_SIZE(st_race_result, result, "result");
     if (status == ST_OK) status = check_arguments(&own_options, &own_calls);
     if (status != ST_OK) return status;
     struct race race = {.options = &own_options, .calls = &own_calls, .standings = standings, .result = &own, .random = own_options.seed};
@@ -314,7 +314,7 @@ st_status st_race(const st_race_options *options, const st_race_calls *calls, st
     if (answer == ST_RACE_RIGHT) answer = halve(&race);
     if (answer == ST_RACE_RIGHT) answer = run_final(&race);
     own.stopped = answer == ST_RACE_STOP;
-    ST_SIZED_WRITE(st_race_result, result, &own);
+    *result = own;
     if (answer == ST_RACE_RIGHT || answer == ST_RACE_STOP) return ST_OK;
     return st_fail(ST_E_STATE, "the incumbent %s, so there is no baseline to compare with",
                    answer == ST_RACE_WRONG ? "gives a wrong answer" : "fails to run");

@@ -9,7 +9,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/choice_fields.h"
 #include "rank/kinds.h"
 #include "spiraltorch/rank.h"
@@ -69,8 +69,7 @@ static st_status check_list(const char *name, int32_t count, const void *list, i
 
 static st_status read_options(const st_survey_options *given, st_survey_options *options) {
     st_status status;
-    if (given == NULL) return st_fail(ST_E_ARGUMENT, "options is NULL");
-    if ((status = ST_SIZED_READ(st_survey_options, options, given, "options")) != ST_OK) return status;
+    if ((status = ST_READ_STRUCT(st_survey_options, options, given, "options")) != ST_OK) return status;
     if ((status = check_list("kinds", options->kind_count, options->kinds, 1, ST_SURVEY_MOST_LIST)) != ST_OK ||
         (status = check_list("dtypes", options->dtype_count, options->dtypes, 1, ST_SURVEY_MOST_LIST)) != ST_OK ||
         (status = check_list("threads", options->thread_count, options->threads, 1, ST_SURVEY_MOST_LIST)) != ST_OK ||
@@ -264,8 +263,7 @@ st_status st_survey_record(st_survey *survey, const st_survey_finding *finding) 
     ST_PLAIN_FLOATS;
     st_place place;
     if (survey == NULL || finding == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", survey == NULL ? "survey" : "finding");
-    if (finding->struct_size != sizeof *finding)
-        return st_fail(ST_E_ARGUMENT, "finding.struct_size is %u; set it to sizeof(st_survey_finding)", finding->struct_size);
+    if (ST_CHECK_SIZE(st_survey_finding, finding, "finding") != ST_OK) return ST_E_ARGUMENT;
     if (!find_place(survey, &finding->cell, &place)) return st_fail(ST_E_ARGUMENT, "finding.cell is not a cell of this survey");
     if (!st_finding_is_sound(finding)) return st_fail(ST_E_ARGUMENT, "finding has a number that is out of range");
     int32_t *at = &survey->places[st_survey_index(survey, &place)];

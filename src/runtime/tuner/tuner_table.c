@@ -7,7 +7,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "device/choice_fields.h"
 #include "io/lock_file.h"
 #include "io/state_folder.h"
@@ -181,8 +181,8 @@ struct arguments {
 
 static st_status read_arguments(const st_survey *survey, const st_survey_device *device, const st_survey_model *model, struct arguments *read) {
     if (survey == NULL || device == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", survey == NULL ? "survey" : "device");
-    st_status status = ST_SIZED_READ(st_survey_device, &read->device, device, "device");
-    if (status == ST_OK && model != NULL) status = ST_SIZED_READ(st_survey_model, &read->own_model, model, "model");
+    st_status status = ST_READ_STRUCT(st_survey_device, &read->device, device, "device");
+    if (status == ST_OK && model != NULL) status = ST_READ_STRUCT(st_survey_model, &read->own_model, model, "model");
     if (status != ST_OK) return status;
     if (model != NULL && read->own_model.predict == NULL) return st_fail(ST_E_ARGUMENT, "model.predict is NULL");
     read->model = model == NULL ? NULL : &read->own_model;
@@ -327,7 +327,7 @@ st_status st_survey_install(const st_survey *survey, const st_survey_device *dev
     struct arguments read;
     if (installed == NULL) return st_fail(ST_E_ARGUMENT, "installed is NULL");
     if (replace != 0 && replace != 1) return st_fail(ST_E_ARGUMENT, "replace is %d; use 0 or 1", replace);
-    st_status status = ST_SIZED_CHECK(st_survey_installed, installed, "installed");
+    st_status status = ST_CHECK_SIZE(st_survey_installed, installed, "installed");
     if (status == ST_OK) status = read_arguments(survey, device, model, &read);
     if (status != ST_OK) return status;
     struct installing at = {.host = &survey->host, .read = &read, .done = {.struct_size = sizeof at.done}};
@@ -338,7 +338,7 @@ st_status st_survey_install(const st_survey *survey, const st_survey_device *dev
     status = read_before(&at, parser, replace);
     if (status == ST_OK) status = make_anew(&at, survey);
     if (status == ST_OK) status = put_together(&at);
-    if (status == ST_OK) ST_SIZED_WRITE(st_survey_installed, installed, &at.done);
+    if (status == ST_OK) *installed = at.done;
     st_table_close(at.before);
     st_finding_store_clear(&at.store);
     st_release(at.host, at.made.items, at.made.bytes);

@@ -211,7 +211,7 @@ static void test_the_example_and_invalid_arguments(void **state) {
         st_column_block block;
         const char *text;
     } cases[] = {
-        {{0, ST_F64, &chunk, 1, 2, 5, values, NULL, 2}, "blocks[1]: struct_size"},
+        {{0, ST_F64, &chunk, 1, 2, 5, values, NULL, 2}, "blocks[1]: block.struct_size"},
         {{sizeof valid, 0, &chunk, 1, 2, 5, values, NULL, 2}, "dtype"},
         {{sizeof valid, ST_F64, NULL, 1, 2, 5, values, NULL, 2}, "chunks is NULL"},
         {{sizeof valid, ST_F64, &(st_chunk){.length = 5, .stride = 1}, 1, 2, 5, values, NULL, 2}, "data is NULL"},

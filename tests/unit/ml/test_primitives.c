@@ -269,7 +269,7 @@ static void test_errors(void **state) {
     st_value_scan(counting(tape, ST_I8, 2, 3, 0, 1), ST_REDUCE_ANY, 0, 0);
     assert_failed(tape, ST_E_ARGUMENT, "not a scan");
     st_value_take(counting(tape, ST_I8, 2, 3, 0, 1), NULL);
-    assert_failed(tape, ST_E_ARGUMENT, "struct_size");
+    assert_failed(tape, ST_E_ARGUMENT, "indexing is NULL");
 
     /* A bad index is found before anything is written. */
     st_value *x = counting(tape, ST_I8, 2, 3, 10, 1), *index = counting(tape, ST_I64, 1, 4, 0, 1);

@@ -114,7 +114,7 @@ static void test_what_does_not_fit_is_refused(void **state) {
     st_value_topk(x, COLS + 1, &indices);
     assert_refused(&f, "select: k");
     st_value_select(st_tape_input(f.tape, f.tensor), NULL, NULL);
-    assert_refused(&f, "select: request: begin with st_rank_request_init");
+    assert_refused(&f, "select: request is NULL");
     st_value_topk(st_tape_number(f.tape, 1), 1, NULL);
     assert_refused(&f, "select: x is one number");
     st_value_gather(st_tape_input(f.tape, f.tensor), st_tape_input(f.tape, f.tensor));

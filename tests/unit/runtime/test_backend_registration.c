@@ -346,8 +346,9 @@ static void test_transforms(void **state) {
     st_backend backend = backend_of(&searcher, "searcher"), other = backend_of(&plain, "plain");
     backend.legal = any_legal;
     backend.transform = searcher_transform;
-    other.struct_size = (uint32_t)offsetof(st_backend, transform); /* as programs of an earlier release have it */
-    other.transform = searcher_transform;
+    other.struct_size = (uint32_t)offsetof(st_backend, transform);
+    refused(st_register_backend(context, &other), ST_E_ARGUMENT, "sizeof(st_backend)");
+    other.struct_size = sizeof other;
     assert_int_equal(st_register_backend(context, &backend), ST_OK);
     assert_int_equal(st_register_backend(context, &other), ST_OK);
     st_fft_request request;

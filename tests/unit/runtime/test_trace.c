@@ -95,13 +95,11 @@ static void test_paths_are_named_once_if_they_fit(void **state) {
     assert_string_equal(trace.paths, "");
 }
 
-static void test_an_earlier_struct_gets_no_paths(void **state) {
+static void test_a_short_struct_is_refused(void **state) {
     st_trace trace = {.struct_size = offsetof(st_trace, paths), .paths = "the caller's"};
     (void)state;
-    assert_int_equal(st_trace_begin(&trace), ST_OK);
-    st_trace_note_path("a/b");
-    st_trace_end();
-    assert_int_equal(trace.struct_size, offsetof(st_trace, paths));
+    assert_int_equal(st_trace_begin(&trace), ST_E_ARGUMENT);
+    assert_non_null(strstr(st_last_message(), "sizeof(st_trace)"));
     assert_string_equal(trace.paths, "the caller's");
 }
 
@@ -133,7 +131,7 @@ static void test_workers_report_to_their_caller(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_heap_switches_unless_it_is_kept), cmocka_unit_test(test_misuse_is_an_error),
                                        cmocka_unit_test(test_paths_are_named_once_if_they_fit),
-                                       cmocka_unit_test(test_an_earlier_struct_gets_no_paths),
+                                       cmocka_unit_test(test_a_short_struct_is_refused),
                                        cmocka_unit_test(test_workers_report_to_their_caller)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -368,7 +368,7 @@ static void test_what_is_refused(void **state) {
     REFUSED("input: strides exceed", request.input.strides[0] = INT64_MAX / 4);
     REFUSED("order:", (request.form = ST_FFT_FRACTIONAL, request.order = (double)NAN));
     REFUSED("step:", (request.form = ST_FFT_DIFFERINT, request.step = 0));
-    REFUSED("request: struct_size", request.struct_size = 8);
+    REFUSED("request.struct_size", request.struct_size = 8);
 #undef REFUSED
     float numbers[100] = {0};
     st_fft *fft;

@@ -8,6 +8,7 @@
 #include "autograd/parameters.h"
 #include "autograd/primitive_support.h"
 #include "base/fp_env.h"
+#include "base/struct_size.h"
 
 static int is_cpu(const char *name) { return name != NULL && (strcmp(name, "cpu") == 0 || strcmp(name, "cpu:0") == 0); }
 
@@ -123,8 +124,7 @@ st_status st_tape_trim(st_tape *tape, const char *name) {
 st_status st_tape_counts(st_tape *tape, const char *name, st_device_counts *counts) {
     st_accelerator *device;
     st_accel_counts own = {0};
-    if (counts == NULL || counts->struct_size != sizeof *counts)
-        return st_fail(ST_E_ARGUMENT, "counts is NULL, or its struct_size is not set");
+    if (ST_CHECK_SIZE(st_device_counts, counts, "counts") != ST_OK) return ST_E_ARGUMENT;
     const st_status status = device_of_tape(tape, name, &device);
     if (status != ST_OK) return status;
     if (device != NULL) st_accel_count(device, &own);

@@ -7,6 +7,7 @@
 #include "base/fork_detection.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/struct_size.h"
 #include "primitives/gpu/accel_job.h"
 #include "tuner/hash_bytes.h"
 
@@ -181,7 +182,7 @@ st_status st_accel_record(st_accelerator *device, st_recording **recording) {
 st_status st_recording_end(st_recording *recording, st_recording_info *info) {
     ST_PLAIN_FLOATS;
     if (recording == NULL || recording != current) return st_fail(ST_E_ARGUMENT, "recording is not the one that this thread has begun");
-    if (info != NULL && info->struct_size != sizeof *info) return st_fail(ST_E_ARGUMENT, "info: set its struct_size");
+    if (info != NULL && ST_CHECK_SIZE(st_recording_info, info, "info") != ST_OK) return ST_E_ARGUMENT;
     current = NULL;
     if (recording->obstacle != NULL)
         return st_fail(recording->obstacle == NO_MEMORY ? ST_E_MEMORY : ST_E_UNSUPPORTED, "%s", recording->obstacle);
