@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * io.h - reading arrays and numbers from files and pipes, and writing files whole or not at all.
+ * io.h - reading arrays from files and pipes, and writing files whole or not at all.
  *
  * Files are untrusted: every reader bounds its memory by what it has really read, and names the file and the byte or line
  * of what it refuses. Nothing here needs a context. Every function takes the host's services as `host`; NULL means libc.
@@ -80,44 +80,7 @@ ST_API int32_t st_npy_begins(const void *bytes, int64_t count);
 /* Closes at any point. NULL is allowed. */
 ST_API void st_array_close(st_array_reader *reader);
 
-/* ---- text: one number a line, or CSV / TSV ------------------------------------------------------------------------ */
-
-typedef struct st_text_reader st_text_reader;
-
-typedef struct st_text_options {
-    uint32_t struct_size; /* sizeof(st_text_options) */
-    const char *column;   /* the field that holds the number: a name from the header, or a position from 1;
-                             NULL: lines have one field */
-    const char *show;     /* a field to hand out as the label of each number, as column; NULL: none */
-    int64_t line_limit;   /* longest line in bytes; 0: 1 MiB */
-} st_text_options;
-
-/* A block of numbers. Pointers stay valid until the next call on the reader. */
-typedef struct st_text_block {
-    uint32_t struct_size;
-    int64_t count;
-    const double *values;
-    const char *const *labels; /* count NUL-terminated strings where show was given, else NULL */
-} st_text_block;
-
-/*
- * Opens text; "-" is standard input. Fields are separated by commas, or by tabs where the first line has one; quotes as in
- * RFC 4180, quoted line breaks included; LF or CRLF. A header is there where column or show is a name, or where the first
- * line's field is no number. Numbers are read in the C locale: decimal, or nan, inf and infinity in any case and sign.
- * ST_E_IO; ST_E_ARGUMENT: there is no such column, or there are several and none was named (the message lists them);
- * ST_E_FORMAT: the first line, as
- * st_text_next; ST_E_MEMORY.
- */
-ST_API st_status st_text_open(const st_host *host, const char *path, const st_text_options *options, st_text_reader **reader);
-
-/*
- * The next block, of at most 65,536 numbers; count 0 at the end. Empty lines are skipped. ST_E_FORMAT names the file, the
- * line and the field: no number, too few fields, a NUL byte, a line over the limit, a quote that never closes.
- */
-ST_API st_status st_text_next(st_text_reader *reader, st_text_block *block);
-
-/* Closes at any point. NULL is allowed. */
-ST_API void st_text_close(st_text_reader *reader);
+/* ---- text; delimited.h reads tables and logs ---------------------------------------------------------------------- */
 
 /*
  * Reads the beginning of a text file, up to `capacity` bytes; "-" is standard input. UTF-16 is converted to UTF-8, including its byte

@@ -377,7 +377,7 @@ static int read_record(st_text_chunk *chunk, const st_record_rules *rules, size_
 
     /* A record may have more fields than line 1 only if the extra ones are empty. */
     const uint32_t width = chunk->scan.ends[row + 1] - chunk->scan.ends[row];
-    if (!rules->allows_extra_fields && width > dialect->fields) {
+    if (width > dialect->fields) {
         const int64_t fields = count_fields(chunk, rules, row);
         if (fields > dialect->fields && repeats_header(rules, record, length)) return chunk->repeated_headers++, 1;
         if (fields > dialect->fields && rules->skips_unread) return skip_unreadable(chunk, at);
@@ -412,7 +412,7 @@ st_status st_text_chunk_read_numbers(st_text_chunk *chunk, const st_record_rules
     chunk->counts_units = st_units_are_counted(dialect);
     chunk->column = (st_column){.cells = &dialect->cells, .marks = scan->marks, .ends = scan->ends};
     chunk->column.watched = rules->watched & ~ST_DOUBTS_OF_RECORDS;
-    chunk->watched_records = rules->allows_extra_fields ? 0 : rules->watched & ST_DOUBTS_OF_RECORDS;
+    chunk->watched_records = rules->watched & ST_DOUBTS_OF_RECORDS;
     chunk->inspects_all = chunk->counts_units || (chunk->column.watched & ~(ST_DOUBT_BIT(RANGE) | ST_DOUBTS_OF_KEYS)) != 0;
     chunk->doubts.set = 0;
     chunk->may_be_cut = 0;

@@ -307,10 +307,8 @@ st_status st_delimited_open_tuned(const st_host *host, const char *path, const s
     reader->source.file = -1;
 
     st_delimited_tuning chosen = {.piece_bytes = ST_CHUNK_BYTES, .threads = own.threads};
-    const int is_chosen = tuning == NULL || tuning->piece_bytes == 0;
-    if (is_chosen) status = choose_tuning(&chosen);
-    reader->rules.allows_extra_fields = tuning != NULL && tuning->allows_extra_fields && own.column != NULL;
-    if (status == ST_OK) status = open_reader(reader, path, &own, is_chosen ? &chosen : tuning);
+    if (tuning == NULL) status = choose_tuning(&chosen);
+    if (status == ST_OK) status = open_reader(reader, path, &own, tuning == NULL ? &chosen : tuning);
     if (status != ST_OK) {
         status = explain(reader, status);
         st_delimited_close(reader);

@@ -40,7 +40,6 @@ typedef struct st_record_rules {
     const char *directive; /* the header, if it is a #Fields line; otherwise NULL */
     st_doubt_set watched;  /* the doubts (see doubts.h) to check for, except those that earlier chunks have already raised */
     st_nulls nulls;
-    int allows_extra_fields; /* records may have more fields than line 1 */
     const st_scan_kernels *kernels;
     const char *path;               /* the text of ST_COLUMN_FILE */
     struct st_key_encoder *encoder; /* of the `by` fields; NULL: they are not encoded */

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "failing_host.h"
-#include "spiraltorch/io.h"
+#include "spiraltorch/delimited.h"
 #include "temporary_file.h"
 
 static char folder[256], path[300];
@@ -30,38 +30,47 @@ static int close_folder(void **state) {
     return 0;
 }
 
+/* The first column of `show`, valid until the next call. */
+static const char *label_of(st_delimited *reader, int64_t at) {
+    static char label[1 << 20];
+    const char *text;
+    int64_t length;
+    assert_int_equal(st_delimited_text(reader, at, 0, &text, &length), ST_OK);
+    snprintf(label, sizeof label, "%.*s", (int)length, text);
+    return label;
+}
+
 /* What a text holds, as "1 2.5|label 3|..." would be: numbers, each with its label where there are labels. */
 static st_status read_text(const char *text, size_t length, const char *column, const char *show, int64_t limit,
                            char *out, size_t size) {
-    const st_text_options options = {
-        .struct_size = sizeof options, .column = column, .show = show, .line_limit = limit};
+    const st_delimited_options options = {
+        .struct_size = sizeof options, .missing = ST_MISSING_REFUSED, .column = column, .show = show, .line_limit = limit};
     st_put_file(path, text, length);
-    st_text_reader *reader = (st_text_reader *)&folder;
+    st_delimited *reader = (st_delimited *)&folder;
     size_t used = 0;
     out[0] = '\0';
-    st_status status = st_text_open(NULL, path, &options, &reader);
+    st_status status = st_delimited_open(NULL, path, &options, &reader);
     if (status != ST_OK) {
         assert_null(reader);
         return status;
     }
-    st_text_block block = {.struct_size = sizeof block, .count = 1};
-    while ((status = st_text_next(reader, &block)) == ST_OK && block.count > 0) {
-        assert_int_equal(block.labels != NULL, show != NULL);
+    st_delimited_block block = {.struct_size = sizeof block, .count = 1};
+    while ((status = st_delimited_next(reader, &block)) == ST_OK && block.count > 0) {
         for (int64_t i = 0; i < block.count && used < size; i++)
             used += (size_t)snprintf(out + used, size - used, "%s%g%s%s", used > 0 ? " " : "", block.values[i],
-                                     block.labels != NULL ? "|" : "", block.labels != NULL ? block.labels[i] : "");
+                                     show != NULL ? "|" : "", show != NULL ? label_of(reader, i) : "");
     }
     if (status == ST_OK) {
-        assert_int_equal(st_text_next(reader, &block), ST_OK); /* the end stays the end */
+        assert_int_equal(st_delimited_next(reader, &block), ST_OK); /* the end stays the end */
         assert_int_equal(block.count, 0);
     } else { /* and a failure a failure */
         char message[600];
         snprintf(message, sizeof message, "%s", st_last_message());
         assert_int_equal(block.count, 0);
-        assert_int_equal(st_text_next(reader, &block), status);
+        assert_int_equal(st_delimited_next(reader, &block), status);
         assert_string_equal(st_last_message(), message);
     }
-    st_text_close(reader);
+    st_delimited_close(reader);
     return status;
 }
 
@@ -127,7 +136,7 @@ static void texts(void **state) {
         {"1\n", "", NULL, NULL, "is empty"},
         {"1\n", "2", NULL, NULL, "no field 2"},
         {"1\nx\n", NULL, NULL, NULL, "line 2, field 1: \"x\" is not a number"},
-        {"a\n1\n2,5 kg\n\n", "a", NULL, "1 2", NULL},
+        {"a\n1\n2,5 kg\n\n", "a", NULL, NULL, "line 3: has 2 fields"},
         {"a,b\n1,2\n3\n", "b", NULL, NULL, "line 3, field 2 (b): is missing"},
         {"a,b\n1,2\n3,\n", "b", NULL, NULL, "line 3, field 2 (b): is missing"},
         {"a,b\n1,2\n3\n", "a", "b", "1|2 3|", NULL},
@@ -193,13 +202,14 @@ static void line_limit(void **state) {
     memset(text, ' ', length);
     text[0] = '7';
     text[length] = '\0';
+    const st_delimited_options options = {.struct_size = sizeof options, .threads = 1, .line_limit = 1 << 20};
     for (int quoted = 0; quoted < 2; quoted++) {
         if (quoted) memcpy(text, "a,\"", 3);
         st_put_file(path, text, length);
         st_failing_host failing;
         st_failing_host_open(&failing, 0);
-        st_text_reader *reader = NULL;
-        assert_int_equal(st_text_open(&failing.host, path, NULL, &reader), ST_E_FORMAT);
+        st_delimited *reader = NULL;
+        assert_int_equal(st_delimited_open(&failing.host, path, &options, &reader), ST_E_FORMAT);
         assert_non_null(strstr(st_last_message(), "line 1: is over 1048576 bytes"));
         assert_int_equal(strstr(st_last_message(), "quote of line 1 is still open") != NULL, quoted);
         assert_true(failing.peak_bytes < 8 << 20);
@@ -227,20 +237,20 @@ static void long_labels(void **state) {
     free(text);
     st_failing_host failing;
     st_failing_host_open(&failing, 0);
-    const st_text_options options = {.struct_size = sizeof options, .column = "2", .show = "1"};
-    st_text_reader *reader = NULL;
-    assert_int_equal(st_text_open(&failing.host, path, &options, &reader), ST_OK);
-    st_text_block block = {.struct_size = sizeof block};
+    const st_delimited_options options = {.struct_size = sizeof options, .threads = 1, .column = "2", .show = "1"};
+    st_delimited *reader = NULL;
+    assert_int_equal(st_delimited_open(&failing.host, path, &options, &reader), ST_OK);
+    st_delimited_block block = {.struct_size = sizeof block};
     int64_t number = 0;
-    while (st_text_next(reader, &block) == ST_OK && block.count > 0) {
+    while (st_delimited_next(reader, &block) == ST_OK && block.count > 0) {
         for (int64_t i = 0; i < block.count; i++, number++) {
             assert_true(block.values[i] == (double)number);
-            assert_int_equal(strlen(block.labels[i]), label);
-            assert_int_equal(block.labels[i][label / 2], 'a' + number % 26);
+            assert_int_equal(strlen(label_of(reader, i)), label);
+            assert_int_equal(label_of(reader, i)[label / 2], 'a' + number % 26);
         }
     }
     assert_int_equal(number, lines);
-    st_text_close(reader);
+    st_delimited_close(reader);
     assert_true(failing.peak_bytes < 32 << 20);
     assert_true(st_failing_host_close(&failing));
 }
@@ -259,25 +269,25 @@ static void long_texts(void **state) {
     for (size_t p = 0; p < 2; p++) {
         st_test_pipe test;
         st_pipe_open(&test, text, length, pieces[p]);
-        const st_text_options options = {.struct_size = sizeof options, .column = "x", .show = "the label"};
-        st_text_reader *reader = NULL;
-        assert_int_equal(st_text_open(NULL, test.path, &options, &reader), ST_OK);
-        st_text_block block = {.struct_size = sizeof block};
+        const st_delimited_options options = {.struct_size = sizeof options, .column = "x", .show = "the label"};
+        st_delimited *reader = NULL;
+        assert_int_equal(st_delimited_open(NULL, test.path, &options, &reader), ST_OK);
+        st_delimited_block block = {.struct_size = sizeof block};
         int number = 0, blocks = 0;
         for (;; blocks++) {
-            assert_int_equal(st_text_next(reader, &block), ST_OK);
+            assert_int_equal(st_delimited_next(reader, &block), ST_OK);
             if (block.count == 0) break;
             assert_true(block.count <= 65536);
             for (int64_t i = 0; i < block.count; i++, number++) {
                 char wanted[48];
                 snprintf(wanted, sizeof wanted, number % 7 == 0 ? "a \"%d\"\n," : "b%d", number);
                 assert_true(block.values[i] == number + 0.25);
-                assert_string_equal(block.labels[i], wanted);
+                assert_string_equal(label_of(reader, i), wanted);
             }
         }
         assert_int_equal(number, lines);
         assert_true(blocks >= 4);
-        st_text_close(reader);
+        st_delimited_close(reader);
         st_pipe_close(&test);
     }
     /* The number of a line far down counts the breaks inside quotes. */
@@ -308,8 +318,8 @@ static void long_messages(void **state) {
     for (size_t i = 1; i < sizeof far; i++)
         if (i % 100 == 0) far[i] = '/';
     strcpy(far + 3900, "/the-end");
-    st_text_reader *reader = NULL;
-    assert_int_equal(st_text_open(NULL, far, NULL, &reader), ST_E_IO);
+    st_delimited *reader = NULL;
+    assert_int_equal(st_delimited_open(NULL, far, NULL, &reader), ST_E_IO);
     assert_non_null(strstr(st_last_message(), "/the-end: cannot open"));
 }
 
@@ -321,45 +331,48 @@ static void failing_hosts(void **state) {
     for (int64_t fail_at = 1;; fail_at++) {
         st_failing_host failing;
         st_failing_host_open(&failing, fail_at);
-        const st_text_options options = {.struct_size = sizeof options, .column = "x", .show = "n"};
-        st_text_reader *reader = NULL;
-        st_text_block block = {.struct_size = sizeof block};
-        st_status status = st_text_open(&failing.host, path, &options, &reader);
+        const st_delimited_options options = {.struct_size = sizeof options, .threads = 1, .column = "x", .show = "n"};
+        st_delimited *reader = NULL;
+        st_delimited_block block = {.struct_size = sizeof block};
+        st_status status = st_delimited_open(&failing.host, path, &options, &reader);
         if (status == ST_OK) {
-            status = st_text_next(reader, &block);
+            status = st_delimited_next(reader, &block);
             if (status == ST_OK) {
                 assert_int_equal(block.count, 2);
-                assert_string_equal(block.labels[0], "a\"b");
                 assert_true(block.values[1] == 2);
+                const char *label;
+                int64_t length;
+                status = st_delimited_text(reader, 0, 0, &label, &length);
+                if (status == ST_OK) assert_true(length == 3 && memcmp(label, "a\"b", 3) == 0);
             }
         } else {
             assert_null(reader);
         }
         if (status != ST_OK) assert_int_equal(status, ST_E_MEMORY);
         refused += status != ST_OK;
-        st_text_close(reader);
+        st_delimited_close(reader);
         const int64_t failures = failing.failures;
         assert_true(st_failing_host_close(&failing));
         if (failures == 0) break;
     }
-    assert_int_equal(refused, 13); /* two readers, their text, places, numbers, header and names, and labels */
+    assert_int_equal(refused, 11); /* the reader, its text, places, numbers, header and names, and a label */
 }
 
 static void bad_calls(void **state) {
     (void)state;
-    st_text_reader *reader = NULL;
-    st_text_block block = {.struct_size = 4};
+    st_delimited *reader = NULL;
+    st_delimited_block block = {.struct_size = 4};
     st_put_file(path, "1\n", 2);
-    assert_int_equal(st_text_open(NULL, path, NULL, NULL), ST_E_ARGUMENT);
-    assert_int_equal(st_text_open(NULL, NULL, NULL, &reader), ST_E_ARGUMENT);
-    assert_int_equal(st_text_open(NULL, folder, NULL, &reader), ST_E_IO);
-    assert_int_equal(st_text_open(NULL, path, &(st_text_options){.struct_size = 1}, &reader), ST_E_ARGUMENT);
-    assert_int_equal(st_text_open(NULL, path, NULL, &reader), ST_OK);
-    assert_int_equal(st_text_next(reader, &block), ST_E_ARGUMENT);
-    assert_int_equal(st_text_next(reader, NULL), ST_E_ARGUMENT);
-    assert_int_equal(st_text_next(NULL, &block), ST_E_ARGUMENT);
-    st_text_close(reader);
-    st_text_close(NULL);
+    assert_int_equal(st_delimited_open(NULL, path, NULL, NULL), ST_E_ARGUMENT);
+    assert_int_equal(st_delimited_open(NULL, NULL, NULL, &reader), ST_E_ARGUMENT);
+    assert_int_equal(st_delimited_open(NULL, folder, NULL, &reader), ST_E_IO);
+    assert_int_equal(st_delimited_open(NULL, path, &(st_delimited_options){.struct_size = 1}, &reader), ST_E_ARGUMENT);
+    assert_int_equal(st_delimited_open(NULL, path, NULL, &reader), ST_OK);
+    assert_int_equal(st_delimited_next(reader, &block), ST_E_ARGUMENT);
+    assert_int_equal(st_delimited_next(reader, NULL), ST_E_ARGUMENT);
+    assert_int_equal(st_delimited_next(NULL, &block), ST_E_ARGUMENT);
+    st_delimited_close(reader);
+    st_delimited_close(NULL);
 }
 
 int main(void) {

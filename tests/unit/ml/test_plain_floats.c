@@ -190,12 +190,12 @@ static void ask_tensor(st_context *context, answer *to) {
 }
 
 static void ask_delimited(st_context *context, answer *to) {
-    st_text_reader *reader = NULL;
-    st_text_block block = {.struct_size = sizeof block};
+    st_delimited *reader = NULL;
+    st_delimited_block block = {.struct_size = sizeof block};
     (void)context;
-    if (!is_fine(to, st_text_open(NULL, list, NULL, &reader))) return;
-    while (is_fine(to, st_text_next(reader, &block)) && block.count > 0) add(to, block.values, (size_t)block.count * sizeof(double));
-    st_text_close(reader);
+    if (!is_fine(to, st_delimited_open(NULL, list, NULL, &reader))) return;
+    while (is_fine(to, st_delimited_next(reader, &block)) && block.count > 0) add(to, block.values, (size_t)block.count * sizeof(double));
+    st_delimited_close(reader);
 }
 
 static void ask_spectral(st_context *context, answer *to) {

@@ -7,15 +7,20 @@
 
 static void use_text(void) {
     static const char lines[] = "name,size\none,1.5\ntwo,2.5\n";
-    st_text_reader *reader = NULL;
-    st_text_block block = {.struct_size = sizeof block};
-    const st_text_options options = {.struct_size = sizeof options, .column = "size", .show = "name"};
+    st_delimited *reader = NULL;
+    st_delimited_block block = {.struct_size = sizeof block};
+    const st_delimited_options options = {.struct_size = sizeof options, .column = "size", .show = "name"};
     MUST(st_file_write(NULL, "sizes.csv", lines, strlen(lines)));
-    MUST(st_text_open(NULL, "sizes.csv", &options, &reader));
-    MUST(st_text_next(reader, &block));
+    MUST(st_delimited_open(NULL, "sizes.csv", &options, &reader));
+    MUST(st_delimited_next(reader, &block));
     show_double("sizes", block.values, block.count);
-    show_text("the last of", block.labels[block.count - 1]);
-    st_text_close(reader);
+    const char *text;
+    int64_t length;
+    char name[8];
+    MUST(st_delimited_text(reader, block.count - 1, 0, &text, &length));
+    snprintf(name, sizeof name, "%.*s", (int)length, text);
+    show_text("the last of", name);
+    st_delimited_close(reader);
 }
 
 void use_arrays(void) {
