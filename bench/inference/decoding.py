@@ -117,7 +117,6 @@ def main() -> None:
     given = parser.parse_args()
     if not set(given.tables) <= set(tables):
         parser.error(f"TABLE is one of {', '.join(tables)}")
-    st.use_torch_semantics()
     st.set_num_threads(1)
     for name, table in tables.items():
         if name in (given.tables or tables):

@@ -64,5 +64,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    st.use_torch_semantics()
     main()

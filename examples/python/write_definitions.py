@@ -91,5 +91,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    torch.use_torch_semantics()
     main()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Checks that a call which PyTorch rejects is right, or warns.
 
-    python tests/opinfo/run_rejected.py [-v] [--legacy] [--device NAME] [--save FILE] [--against FILE] [PATTERN ...]
+    python tests/opinfo/run_rejected.py [-v] [--device NAME] [--save FILE] [--against FILE] [PATTERN ...]
 
 The calls are variants of OpInfo's and ModuleInfo's samples, which variants.py makes. They are recorded once, as for run.py. The expected
 result is PyTorch's for the same values in float64, complex128 or int64. A call is
@@ -62,13 +62,13 @@ def outcome_of(name: str, case: Rejected, device: str) -> Outcome:
     return Outcome(verdict_of(name, case, found, has_warned), [each.dtype.name for each in found])
 
 
-def listed_differences(mode: str) -> set[tuple[str, str]]:
-    """Return the pairs of a label and a changed dtype that are listed for "torch" or "legacy"."""
+def listed_differences() -> set[tuple[str, str]]:
+    """Return the pairs of a label and a changed dtype that are listed."""
     listed = set()
     for line in DIFFERENCES.read_text(encoding="utf-8").splitlines():
         if line and not line.startswith("#"):
-            modes, label, *dtypes = line.split()
-            listed |= {(label, dtype) for dtype in dtypes if modes in (mode, "both")}
+            label, *dtypes = line.split()
+            listed |= {(label, dtype) for dtype in dtypes}
     return listed
 
 
@@ -106,13 +106,10 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("patterns", nargs="*", metavar="PATTERN")
     parser.add_argument("-v", "--verbose", action="store_true", help="print each wrong call")
-    parser.add_argument("--legacy", action="store_true", help="run without use_torch_semantics()")
     parser.add_argument("--device", default="cpu", metavar="NAME", help="run on a GPU, such as wgpu")
     parser.add_argument("--save", type=Path, metavar="FILE", help="write the outcome of each call to FILE")
     parser.add_argument("--against", type=Path, metavar="FILE", help="compare with the outcomes that another build saved")
     options = parser.parse_args()
-    if not options.legacy:
-        spiraltorch.use_torch_semantics()
     numpy.seterr(all="ignore")
 
     outcomes, wrong = check_all(options.patterns, options.device, options.verbose)
@@ -121,7 +118,7 @@ def main() -> int:
         options.save.write_bytes(pickle.dumps(outcomes))
 
     labels = {label for label, _ in outcomes}
-    listed = listed_differences("legacy" if options.legacy else "torch")
+    listed = listed_differences()
     listed = {each for each in listed if each[0] in labels or not options.patterns}
     failed = {" ".join(each): "wrong, but not listed" for each in sorted(wrong - listed)}
     failed |= {" ".join(each): "listed, but not wrong; remove it" for each in sorted(listed - wrong)}

@@ -39,12 +39,6 @@ def test_the_list_has_exactly_the_whole_operators(checked):
     assert {label for label, verdict in verdicts.items() if verdict == "whole"} == run.passing(), report
 
 
-@pytest.mark.long
-def test_the_legacy_mode_differs_only_as_listed(checked):
-    done = subprocess.run([sys.executable, run.HERE / "run_legacy.py"], capture_output=True, text=True, timeout=1500, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-
-
 def test_the_list_only_grows():
     assert len(run.passing()) == WHOLE_COUNT, "restore what was removed, or raise the count"
 

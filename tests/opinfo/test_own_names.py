@@ -11,7 +11,6 @@ import pytest
 
 numpy = pytest.importorskip("numpy")
 st = pytest.importorskip("spiraltorch")
-from spiraltorch._core import torch_mode  # noqa: E402
 
 NAMESPACE = {"st": st, "F": st.nn.functional, "D": st.distributions, "fft": st.fft, "poincare": st.poincare, "lorentz": st.lorentz,
              "vision": st.ops.torchvision, "numpy": numpy, "FLAT": -1e-11}  # a curvature whose ball holds every operand
@@ -50,14 +49,6 @@ CALLS = [
 SHAPES = {"X": (6, 6), "Y": (6, 6), "V": (6,), "W": (6,)}
 DTYPES = ("float32", "bool", "uint8", "int8", "int16", "int64", "float16", "complex64")
 LARGEST = {"uint8": 255, "int16": 30_000}  # near the limit of the dtype; 120 for the others
-
-
-@pytest.fixture(params=[False, True], ids=["legacy", "torch"], autouse=True)
-def both_semantics(request):
-    before = torch_mode.torch_meaning
-    torch_mode.set_semantics(request.param)
-    yield
-    torch_mode.set_semantics(before)
 
 
 def operand(name, dtype):

@@ -13,28 +13,25 @@ import run_rejected  # noqa: E402
 from rejected_calls import Rejected  # noqa: E402
 from run_rejected import Outcome  # noqa: E402
 
-LISTED_COUNTS = {"torch": 23, "legacy": 48}
-MOST_WRONG = {"torch": 63, "legacy": 207}  # calls; the list names only their operators and dtypes
+LISTED_COUNT = 23
+MOST_WRONG = 63  # calls; the list names only their operators and dtypes
 LEAST_RIGHT = 9600  # so that refusing every call cannot pass
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the recorder forks PyTorch, and limits its memory")
-@pytest.mark.parametrize("mode", ["torch", pytest.param("legacy", marks=pytest.mark.long)])
-def test_only_the_listed_calls_are_wrong(mode):
+def test_only_the_listed_calls_are_wrong():
     for package in ("torch", "expecttest"):
         if importlib.util.find_spec(package) is None:
             pytest.skip(f"{package} is not installed; tools/get_python_peers.sh creates the reference environment")
-    command = [sys.executable, run_rejected.__file__, *(["--legacy"] if mode == "legacy" else [])]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=3000, check=False)
+    done = subprocess.run([sys.executable, run_rejected.__file__], capture_output=True, text=True, timeout=3000, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
     counts = json.loads(done.stdout.splitlines()[-1])
-    assert counts["wrong"] <= MOST_WRONG[mode] and counts["right"] >= LEAST_RIGHT
+    assert counts["wrong"] <= MOST_WRONG and counts["right"] >= LEAST_RIGHT
 
 
-@pytest.mark.parametrize("mode", LISTED_COUNTS)
-def test_the_list_only_shrinks(mode):
-    assert len(run_rejected.listed_differences(mode)) == LISTED_COUNTS[mode], "fix the call instead of listing it, or lower the count"
+def test_the_list_only_shrinks():
+    assert len(run_rejected.listed_differences()) == LISTED_COUNT, "fix the call instead of listing it, or lower the count"
 
 
 def test_each_listed_difference_has_a_reason():

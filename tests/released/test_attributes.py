@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Attributes that layers and data loaders had in release 2 can still be read, and assigning them still takes effect."""
+"""Assigning an attribute of a layer or a data loader takes effect, also in a stored one."""
 import copy
 import dataclasses
 import pickle
@@ -9,49 +9,9 @@ import pytest
 from library import RELEASED
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
-from samples import filled, grid  # noqa: E402
+from samples import grid  # noqa: E402
 from spiraltorch import nn  # noqa: E402
 from spiraltorch.utils.data import DataLoader, TensorDataset  # noqa: E402
-
-NAMES = {
-    "Linear": ((4, 2), "weight bias"), "Conv2d": ((1, 2, 3), "weight bias stride padding"), "Embedding": ((4, 2), "weight"),
-    "Experts": ((2, 4, 2), "weight bias"), "LayerNorm": ((4,), "shape eps weight bias"), "RMSNorm": ((4,), "eps weight"),
-    "BatchNorm2d": ((4,), "eps momentum weight bias running_mean running_var num_batches_tracked"),
-    "MultiheadAttention": ((4, 2, 0.0, True), "heads width in_proj_weight in_proj_bias out_proj"), "Flatten": ((), "first last"),
-    "Dropout": ((), "p"), "MaxPool2d": ((2,), "size stride"),
-}
-
-
-@pytest.mark.parametrize("layer", NAMES)
-def test_layers_have_their_attributes(layer):
-    arguments, names = NAMES[layer]
-    assert [name for name in [*names.split(), "training"] if not hasattr(getattr(nn, layer)(*arguments), name)] == []
-
-
-def test_former_names_are_read():
-    attention, flatten = nn.MultiheadAttention(4, 2, batch_first=True), nn.Flatten(1, 2)
-    assert (attention.heads, attention.width, flatten.first, flatten.last) == (2, 4, 1, 2)
-    assert (nn.LayerNorm(4).shape, nn.MaxPool2d(3).size) == ((4,), 3)
-
-
-def test_former_names_are_assigned():
-    pool, flatten, norm, x = nn.MaxPool2d(2), nn.Flatten(), nn.LayerNorm(4, elementwise_affine=False), grid(1, 2, 6, 6)
-    pool.size, flatten.first, flatten.last, norm.shape = 3, 0, 2, (6, 6)
-    assert (pool(x).shape, flatten(x).shape, pool.kernel_size) == ((1, 2, 2, 2), (12, 6), 3)
-    assert norm(x).tolist() == nn.functional.layer_norm(x, (6, 6)).tolist()
-    changed, expected = (filled(nn.MultiheadAttention(4, heads, batch_first=True)) for heads in (2, 1))
-    changed.heads, x = 1, grid(1, 3, 4)
-    assert changed(x, x, x)[0].tolist() == expected(x, x, x)[0].tolist()
-
-
-def test_a_subclass_may_use_a_former_name_for_a_submodule():
-    class Tasks(nn.MultiheadAttention):
-        def __init__(self):
-            super().__init__(4, 2)
-            self.heads = nn.Linear(4, 1)
-
-    for model in (Tasks(), copy.deepcopy(Tasks())):
-        assert model.num_heads == 2 and model.heads.out_features == 1 and "heads.weight" in model.state_dict()
 
 
 def test_rms_norm_follows_an_assigned_weight():

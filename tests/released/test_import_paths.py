@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Old import paths are aliases of today's modules, and new pickles name no private path."""
+"""The paths that stored pickles name are aliases of today's modules, and new pickles name no private path."""
 import importlib
 import io
 import json
@@ -79,18 +79,13 @@ def test_a_private_path_is_found():
 
 def test_old_paths_are_the_same_modules():
     for old, new in st._moved.MODULES.items():
-        if old not in ("picture_names", "_select.spark_tasks"):  # they need Matplotlib and PyArrow
-            assert importlib.import_module(f"spiraltorch.{old}") is sys.modules[f"spiraltorch.{new}"]
+        assert importlib.import_module(f"spiraltorch.{old}") is sys.modules[f"spiraltorch.{new}"]
 
 
 @pytest.mark.parametrize("program", [
     "from spiraltorch.making import zeros; assert (zeros(2) + 1).tolist() == [1, 1]",
-    "from spiraltorch.files import plain_pickle, pt_reading; plain_pickle.read, pt_reading.read_archive",
-    "import spiraltorch.files.safetensors as old, spiraltorch._io.safetensors as new; assert old is new",
     "import sys, spiraltorch as st; rebuild = st.ones(1).__reduce__()[0]; assert sys.modules[rebuild.__module__]._rebuild is rebuild",
-    "import spiraltorch as st; st.nn.images.Conv2d, st.optim.descent.Adam, st.autograd.gradients.grad, st.on_cuda.CudaArray",
-    "import spiraltorch as st; st.as_torch(); from torch.meaning import torch_meaning; assert torch_meaning",
-    "import sys; from spiraltorch.indexes import Index; from spiraltorch.embedding import embed; assert 'numpy' not in sys.modules",
+    "import sys; from spiraltorch.embedding import Embedding; assert 'numpy' not in sys.modules",
 ])
 def test_old_paths_in_a_new_process(program):
     done = subprocess.run([sys.executable, "-W", "error", "-c", program], capture_output=True, text=True, timeout=120, check=False)

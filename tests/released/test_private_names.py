@@ -176,7 +176,8 @@ def test_a_pickled_optimizer_keeps_its_state() -> None:
 def test_the_head_of_a_pickled_classifier_is_optional() -> None:
     model = pickle.loads((RELEASED.parent / "4/pickles/models.Bert.pickle").read_bytes())
     body = model.state_dict()
-    vars(model).update(classifier=nn.Linear(4, 2), labels=["no", "yes"], _optional_children=["classifier"])
+    model.classifier = nn.Linear(4, 2)
+    vars(model).update(labels=["no", "yes"], _optional_children=["classifier"])
     model = pickle.loads(pickle.dumps(model))
     assert model.load_state_dict(body) == ([], [])
     assert model.load_state_dict({**body, "classifier.bias": st.zeros(2)}, strict=False).missing_keys == ["classifier.weight"]

@@ -57,10 +57,9 @@ def test_scaler_state():
     assert scaler.get_growth_interval() == 7
 
 
-def test_views_share_memory_with_pytorch_semantics():
+def test_views_share_memory():
     program = f"""
 import spiraltorch as st
-st.use_torch_semantics()
 saved = st.load({str(STORED / "torch_semantics.pt")!r})
 saved["base"][0, 1] = 9
 print(saved["base"].tolist(), saved["column"].tolist(), saved["expanded"].tolist())

@@ -14,7 +14,7 @@ NOT_BOUND = {
     r"st_value_conv(_transpose)?2d": "their grouped forms with one group, which are called",
     r"st_value_(log_)?softmax": "st_value_softmax_along with the last axis",
     r"st_value_max_pool2d": "is st_value_max_pool2d_padded with a padding of 0",
-    r"st_value_set_(gradient|elements)": "tensors use st_value_assign_gradient and st_value_set_data, which have PyTorch's semantics",
+    r"st_value_(set_gradient|set_elements|copy_gradient)": "tensors share memory, as in PyTorch, where these copy",
     r"st_model_to": "Module.to moves each tensor with st_value_to",
     r"st_quantile(_of)?|st_median(_filter)?": "short forms of st_quantiles and st_quantile_filter, which are called",
     r"st_tune": "a survey of one cell; tune() runs the steps itself, for several k, its report and install=False",

@@ -31,7 +31,7 @@ LAYERS = """
     mps nn
     ops optim utils
     _index_maps _torch_internals bilevel func models
-    __init__ __main__ _legacy
+    __init__ __main__
 """
 LAYER_OF = {unit: number for number, line in enumerate(LAYERS.splitlines()) for unit in line.split()}
 
@@ -142,11 +142,7 @@ def test_violations_are_found(tmp_path):
     assert cycle_in(graph) == upward_imports(graph) == []
 
 
-def test_only_the_switches_and_the_overrides_know_the_mode():
-    """Every other module implements PyTorch's semantics, and nothing else."""
-    readers = {name for name, path in modules_in(PACKAGE).items()
-               if re.search(r"\b(torch_meaning|_are_installed|set_installed|set_semantics)\b", path.read_text(encoding="utf-8"))}
-    assert {name for name in readers if unit_of(name) != "_legacy"} == {f"{ROOT}._core.overrides", f"{ROOT}._core.torch_mode"}
-
-    in_c = {path.name for path in (PACKAGE.parent / "src").rglob("*.c") if "has_views" in path.read_text(encoding="utf-8")}
-    assert in_c == {"primitives.c", "tape_calls.c", "tensor_sharing.c", "values.c"}  # scalar promotion, and a view or a copy
+def test_use_torch_semantics_decides_only_two_calls():
+    """Tensors have one behavior. The switch is for fftfreq, which has no input that names a library, and for a variable of ``load``."""
+    readers = {name for name, path in modules_in(PACKAGE).items() if "has_torch_defaults" in path.read_text(encoding="utf-8")}
+    assert readers == {f"{ROOT}._core.torch_mode", f"{ROOT}.fft", f"{ROOT}._io.serialization"}

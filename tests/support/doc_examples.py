@@ -33,7 +33,7 @@ TOPICS = {
     "sampling": ["docs/guide/topk.md#Sampling tokens"],
     "sketch": ["docs/guide/large-data.md#Streams", "docs/guide/large-data.md#Sketches"],
     "spark": ["docs/guide/large-data.md#Spark"],
-    "training": ["docs/guide/tensors.md", "docs/ml/legacy-behavior.md"],
+    "training": ["docs/guide/tensors.md"],
     "xarray": ["docs/reference/clusters.md#xarray"],
     "zspace": ["docs/ml/hyperbolic.md"],
 }

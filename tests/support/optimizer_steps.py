@@ -25,9 +25,9 @@ def check_infinite_parameters(name: str, options: dict[str, object], device: str
     assert not any(each.cpu().isnan().any() for each in optimizer.state[weight].values())
 
 
-def check_complements(rate: float, is_exact: bool, device: str) -> None:
+def check_complements(rate: float, device: str) -> None:
     """After a first step with a gradient of 1, each moving average is 1 - rate."""
-    expected = numpy.float32(1 - rate) if is_exact else 1 - numpy.float32(rate)
+    expected = numpy.float32(1 - rate)
     for name, options, keys in ("Adam", {"betas": (rate, rate)}, ["exp_avg", "exp_avg_sq"]), ("Adadelta", {"rho": rate}, ["square_avg"]):
         weight = st.nn.Parameter(st.zeros(1, device=device))
         weight.grad = st.ones(1, device=device)
@@ -37,5 +37,5 @@ def check_complements(rate: float, is_exact: bool, device: str) -> None:
         assert [state[key].item() for key in keys] == [expected] * len(keys)
         if name == "Adadelta":
             assert math.isclose(state["acc_delta"].item(), expected * weight.item() ** 2, rel_tol=1e-5)
-        elif is_exact:
+        else:
             assert math.isclose(weight.item(), -1, rel_tol=1e-6)

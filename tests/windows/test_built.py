@@ -40,7 +40,6 @@ assert subprocess.run(command + ["missing.npy"]).returncode == 1
 DTYPES_OF_INTEGERS = """
 import array, collections, numpy as np, spiraltorch as st
 assert np.dtype(int) == np.int32
-st.use_torch_semantics()
 collate = st.utils.data.default_collate
 seconds = next(iter(st.utils.data.DataLoader([1_700_000_000, 1_700_000_001], batch_size=2)))
 assert (seconds * 1000).tolist() == [1_700_000_000_000, 1_700_000_001_000]

@@ -162,7 +162,7 @@ def test_rank_and_map_leave_out_pairs_on_a_common_cycle():
 
 
 @pytest.mark.parametrize("name", ["spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
-def test_tensors_are_named_by_value(name, both_semantics):
+def test_tensors_are_named_by_value(name):
     library, pairs = pytest.importorskip(name), [(node, (node - 1) // 3) for node in range(1, 13)]
     tensor, expected = library.tensor(pairs, dtype=library.int64), st.embed(pairs, **QUICK)
     children, parents = tensor[:, 0], tensor[:, 1]
@@ -175,7 +175,7 @@ def test_tensors_are_named_by_value(name, both_semantics):
 
 
 @pytest.mark.parametrize("name", ["spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
-def test_tensors_that_are_compared_by_identity_are_rejected(name, both_semantics):
+def test_tensors_that_are_compared_by_identity_are_rejected(name):
     library = pytest.importorskip(name)
     tensor = library.tensor([(1, 0), (2, 0)], dtype=library.int64)
     columns = zip(tensor[:, :1], tensor[:, 1:], strict=True)

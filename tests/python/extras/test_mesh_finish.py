@@ -74,9 +74,8 @@ class Turns:
 
 
 @pytest.mark.parametrize("name", ["spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
-def test_the_guides_loop_learns_all_classes_at_unequal_speeds(make, clock, name, set_semantics):
+def test_the_guides_loop_learns_all_classes_at_unequal_speeds(make, clock, name):
     """Each agent has one class and the same input, so the joint optimum gives each class its share of the examples."""
-    set_semantics(True)
     library = pytest.importorskip(name)
     (block,) = python_blocks(ROOT / "docs/guide/research.md", "Decentralized training")
     setup, loop = block.text.split("\nfor ")

@@ -87,7 +87,7 @@ INDEX_CALLS = [
 
 @pytest.mark.parametrize("name, call", INDEX_CALLS)
 @pytest.mark.parametrize("library", ["builtins", "numpy", "spiraltorch", pytest.param("torch", marks=pytest.mark.torch)])
-def test_masks_and_fractions_as_indices_are_rejected(name, call, library, both_semantics):
+def test_masks_and_fractions_as_indices_are_rejected(name, call, library):
     def convert(values):
         array, module = numpy.array(values), pytest.importorskip(library)
         return {"builtins": values, "numpy": array}[library] if library in ("builtins", "numpy") else module.from_numpy(array)

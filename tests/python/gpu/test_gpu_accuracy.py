@@ -112,5 +112,5 @@ def test_an_infinite_parameter_stays_infinite(device, name, options):
 
 
 @pytest.mark.parametrize("rate", optimizer_steps.DECAY_RATES)
-def test_only_the_legacy_mode_rounds_a_decay_rate_first(device, rate, both_semantics):
-    optimizer_steps.check_complements(rate, both_semantics, device)
+def test_a_decay_rate_is_subtracted_before_it_is_rounded(device, rate):
+    optimizer_steps.check_complements(rate, device)

@@ -9,7 +9,6 @@ import pytest
 numpy = pytest.importorskip("numpy")
 st = pytest.importorskip("spiraltorch")
 counts = st.accelerator.counts
-pytestmark = pytest.mark.usefixtures("torch_semantics")
 
 Write = Callable[[Any, Any], object]
 ROW = [0.1, -2.7, 1 + 2**-11 + 2**-30]

@@ -8,7 +8,6 @@ import pytest
 numpy = pytest.importorskip("numpy")
 st = pytest.importorskip("spiraltorch")
 counts = st.accelerator.counts
-pytestmark = pytest.mark.usefixtures("torch_semantics")
 falls_back = pytest.mark.filterwarnings("ignore::spiraltorch.accelerator.FallbackWarning")
 
 

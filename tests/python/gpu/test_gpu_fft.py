@@ -53,7 +53,6 @@ def test_a_transform_and_its_gradient_do_not_wait(device: str, name: str) -> Non
         assert_close(found, wanted)
 
 
-@pytest.mark.usefixtures("torch_semantics")
 @pytest.mark.parametrize("length", [2, 8, 9, 12, 22, 1 << 14])
 def test_rfft_along_a_broadcast_axis(device: str, length: int) -> None:
     column = real(3, 1)

@@ -59,5 +59,5 @@ def test_an_embedding_rejects_a_negative_index(device, dtype):
 
 
 @pytest.mark.parametrize("name", half_sums.CASES)
-def test_sums_by_index_are_rounded_once(device, dtype, name, torch_semantics):
+def test_sums_by_index_are_rounded_once(device, dtype, name):
     half_sums.check(name, dtype, device)

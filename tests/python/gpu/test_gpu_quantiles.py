@@ -189,7 +189,7 @@ def test_invalid_arguments_are_named(device, words, name):
     [((4, 512), 1, "propagate"), ((4, 512), 1, "omit"), ((512, 4), 0, "propagate"), ((9, 50), 0, "omit"), ((4, 512), None, "propagate")],
 )
 @pytest.mark.parametrize("is_tracked", [False, True])
-def test_a_linear_quantile_takes_few_dispatches(device, both_semantics, shape, dim, nan, is_tracked):
+def test_a_linear_quantile_takes_few_dispatches(device, shape, dim, nan, is_tracked):
     x, before = data(*shape).to(device).requires_grad_(is_tracked), counts()
     st.quantile(x, 0.3, dim, nan=nan)
     assert (counts() - before).dispatches <= 6

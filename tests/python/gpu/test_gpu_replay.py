@@ -32,7 +32,6 @@ class Network(nn.Module):
         return nn.functional.cross_entropy(logits, labels), logits.topk(3).indices
 
 
-@pytest.mark.usefixtures("both_semantics")
 def test_training_gives_the_same_results(device):
     def train(replays):
         st.manual_seed(1)
@@ -78,7 +77,6 @@ def test_both_passes_share_a_new_dropout_mask(device, is_attention):
     assert run() == run()
 
 
-@pytest.mark.usefixtures("both_semantics")
 def test_no_layer_gets_an_earlier_mask_of_another(device):
     st.manual_seed(0)
     step, x = Replay(lambda x: tuple(nn.functional.dropout(x) for _ in range(3))), st.ones(64, device=device)

@@ -117,8 +117,7 @@ def test_sparse_adam_leaves_unused_rows(device):
         numpy.testing.assert_allclose(trained(device), trained("cpu"), 1e-6)
 
 
-def test_optimizer_state_is_tensors_on_the_device(device, set_semantics):
-    set_semantics(True)
+def test_optimizer_state_is_tensors_on_the_device(device):
     weight = st.ones(3, device=device, requires_grad=True)
     optimizer = st.optim.Adam([weight], betas=(0.5, 0.5))
     (weight * 4).sum().backward()
@@ -181,7 +180,7 @@ def test_training_continues_after_a_move_and_a_checkpoint(device, tmp_path):
         ("float32", 0, False),
     ],
 )
-def test_clipping_downloads_only_the_norm(device, both_semantics, dtype, norm_type, checks):
+def test_clipping_downloads_only_the_norm(device, dtype, norm_type, checks):
     gradients = [st.randn(size).to(dtype) for size in (300, 7, 40)]
     there, here = ([st.zeros_like(each).to(place).requires_grad_() for each in gradients] for place in (device, "cpu"))
     for parameter, gradient in zip(there + here, gradients * 2, strict=True):
@@ -220,7 +219,7 @@ def test_a_sparse_argument_of_backward_is_a_type_error(device):
         st.ones(2, 2, device=device, requires_grad=True).backward(st.ones(2, 2, device=device).to_sparse())
 
 
-def test_a_total_norm_works_with_numpy_and_with_tensors_on_either_device(device, both_semantics):
+def test_a_total_norm_works_with_numpy_and_with_tensors_on_either_device(device):
     x, utils = st.ones(2, device=device, requires_grad=True), st.nn.utils
     x.grad = st.tensor([3.0, 4], device=device)
     norms = [utils.clip_grad_norm_(x, 9), utils.clip_grad_norm_(x, 9, error_if_nonfinite=True), utils.get_total_norm(x.grad)]
@@ -243,7 +242,7 @@ def test_errors_for_values_out_of_range(device, bad):
     assert valid.grad[0].item() == 0.5
 
 
-def test_a_backward_pass_from_a_given_gradient_does_not_wait(device, both_semantics):
+def test_a_backward_pass_from_a_given_gradient_does_not_wait(device):
     x = st.tensor([[2.0, 3, 4], [5, 0, 6]], device=device, requires_grad=True)
     y, before = x.prod(1), st.accelerator.counts()
     y.backward(x.detach()[:, 0])
@@ -265,7 +264,7 @@ def test_a_checkpoint_waits_only_after_a_change_of_mode(device):
         loss.backward()
 
 
-def test_a_gradient_penalty_gives_zeros_before_a_relu(device, torch_semantics):
+def test_a_gradient_penalty_gives_zeros_before_a_relu(device):
     model = nn.Sequential(nn.Linear(4, 4), nn.ReLU(), nn.MaxPool1d(2)).to(device)
     x = st.randn(8, 4).to(device).requires_grad_()
     slope, = st.autograd.grad(model(x).sum(), x, create_graph=True)

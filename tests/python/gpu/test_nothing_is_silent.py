@@ -109,17 +109,16 @@ def test_every_function_has_valid_arguments():
     assert [name for name in FUNCTIONS if arguments_of(name) is None] == [], "add them to GIVEN in public_calls.py"
 
 
-def test_no_gradient_is_lost(both_semantics):
-    assert silent_losses(st, FUNCTIONS) == DETACHED | (set() if both_semantics else {"Tensor.new(data)"})
+def test_no_gradient_is_lost():
+    assert silent_losses(st, FUNCTIONS) == DETACHED
 
 
 def test_no_gradient_of_pytorch_is_lost():
     assert silent_losses(pytest.importorskip("torch"), FUNCTIONS) <= DETACHED
 
 
-def test_no_function_waits_or_downloads(device, set_semantics, monkeypatch):
+def test_no_function_waits_or_downloads(device, monkeypatch):
     monkeypatch.setattr("spiraltorch._core.placement._warned", set())  # later tests expect their first warning
-    set_semantics(True)
     waits = {}
     for name in FUNCTIONS:
         base = arguments_of(name)

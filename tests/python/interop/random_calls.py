@@ -156,7 +156,6 @@ def check(seed):
 
 def main(count=2000, seed=0):
     numpy.seterr(all="ignore")
-    spiraltorch.use_torch_semantics()
     found = [check(each) for each in range(seed, seed + count)]
     wrong = [each for each in found if each and each != LIMIT]
     print("\n\n".join(wrong[:20]))

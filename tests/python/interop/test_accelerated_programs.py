@@ -106,16 +106,14 @@ def test_workers_also_get_the_semantics_that_the_program_chose(tmp_path):
 import multiprocessing, numpy, spiraltorch
 
 def describe():
-    x = spiraltorch.zeros(2)
-    x.detach().add_(1)
-    return "_spiraltorch_outcome" in numpy.median.__wrapped__.__code__.co_varnames, x.tolist()
+    return "_spiraltorch_outcome" in numpy.median.__wrapped__.__code__.co_varnames, isinstance(spiraltorch.fft.fftfreq(2), spiraltorch.Tensor)
 
 if __name__ == "__main__":
     spiraltorch.use_torch_semantics()
     with multiprocessing.get_context("spawn").Pool(1) as pool:
         print(*pool.apply(describe))
 """
-    assert run(tmp_path, program) == ("True [1.0, 1.0]\n", [])
+    assert run(tmp_path, program) == ("True True\n", [])
 
 
 def test_a_safe_path_is_left_alone(tmp_path):

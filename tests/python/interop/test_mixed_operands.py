@@ -50,7 +50,6 @@ def outcome(library, call, dtypes):
     return found
 
 
-@pytest.mark.usefixtures("both_semantics")
 @pytest.mark.parametrize("call", CALLS)
 def test_a_result_is_that_of_pytorch_or_of_float64(call):
     names, compared = sorted(set(re.findall(r"\b[ABC]\b", call))), 0

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Tensors after as_torch() beside PyTorch's, by random_calls.py: in a process of its own, as the switch holds for the whole process."""
+"""Tensors beside PyTorch's, by random_calls.py: in a process of its own, as the switch holds for the whole process."""
 import importlib.util
 import pathlib
 import re

@@ -1,14 +1,14 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""With PyTorch's semantics, a seed gives PyTorch's random numbers, and each call leaves the generator in PyTorch's state."""
+"""A seed gives PyTorch's random numbers, and each call leaves the generator in PyTorch's state."""
 import pickle
 
 import numpy
 import pytest
 from seeded_calls import CLOSE, EXACT, evaluate
+from stored_generators import PCG_STATE_OF_SEED_5
 
 import spiraltorch as st
 
-pytestmark = pytest.mark.usefixtures("torch_semantics")
 
 SEEDS = (0, 2**40 + 7)
 TOLERANCES = {"float16": 2e-3, "bfloat16": 2e-2, "float32": 1e-5, "complex64": 1e-5, "float64": 1e-12, "complex128": 1e-12}
@@ -74,24 +74,19 @@ def test_a_pickled_generator_continues_its_stream():
     assert st.randn(5, generator=copy).tolist() == st.randn(5, generator=generator).tolist()
 
 
-def test_the_legacy_mode_restores_a_saved_state(set_semantics, tmp_path):
-    st.save(st.Generator().manual_seed(0).get_state(), tmp_path / "state.pt")
-    set_semantics(False)
-    state = st.load(tmp_path / "state.pt")
+def test_a_state_that_was_widened_is_restored():
+    state = st.Generator().manual_seed(0).get_state().long()
     assert st.randperm(10, generator=st.Generator().set_state(state)).tolist() == [4, 1, 7, 5, 3, 9, 0, 8, 6, 2]
     with pytest.raises(ValueError, match="new_state"):
         st.Generator().set_state(state + 256)
 
 
-def test_a_state_of_release_0_3_continues_its_stream(set_semantics):
-    """That release drew from NumPy's default generator, and its state was 14 integers."""
-    set_semantics(False)
+def test_a_stored_pcg_state_continues_its_stream():
     numbers = numpy.random.default_rng(5)
-    st.manual_seed(5)
+    st.set_rng_state(st.tensor(PCG_STATE_OF_SEED_5))
     assert st.randint(9, (1,)).item() == numbers.integers(0, 9)  # this leaves half a word in the generator
     state = st.get_rng_state()
     assert (state.shape, state.dtype) == ((14,), st.int64)
-    set_semantics(True)
     st.manual_seed(0)
     st.set_rng_state(state)
     assert st.initial_seed() == 5 and st.get_rng_state().equal(state)
@@ -104,7 +99,7 @@ def test_a_state_of_release_0_3_continues_its_stream(set_semantics):
 
 @pytest.mark.parametrize("replacement", [False, True])
 @pytest.mark.parametrize("is_default", [False, True])
-def test_a_sampler_follows_a_generator_that_is_restored_during_a_pass(both_semantics, replacement, is_default):
+def test_a_sampler_follows_a_generator_that_is_restored_during_a_pass(replacement, is_default):
     """Gradient checkpointing and fork_rng restore the generator in every step."""
     def two_passes(is_restored):
         generator = (st.default_generator if is_default else st.Generator()).manual_seed(1)
@@ -124,13 +119,11 @@ def test_uniform_bounds_that_overflow_are_an_error(kind, low, high):
         st.empty(3, dtype=getattr(st, kind)).uniform_(low, high)
 
 
-def test_an_upper_bound_of_none(set_semantics):
+def test_an_upper_bound_of_none():
     x = st.empty(5000, dtype=st.int8)
     st.manual_seed(0)
     assert set(x.random_(5, None).tolist()) == set(range(5, 128))
     assert set(x.random_(5).tolist()) == set(x.random_(to=5).tolist()) == set(range(5))
-    set_semantics(False)
-    assert set(x.random_(5, None).tolist()) == set(range(5))
 
 
 def test_a_permutation_must_fit_its_dtype():
@@ -139,7 +132,7 @@ def test_a_permutation_must_fit_its_dtype():
         st.randperm(257, dtype=st.uint8)
 
 
-def test_tensors_as_parameters_are_broadcast(both_semantics):
+def test_tensors_as_parameters_are_broadcast():
     """Earlier releases accepted them."""
     centers = st.tensor([0.0, 100.0])
     assert (st.empty(50, 2).normal_(centers, 1) - centers).abs().max() < 6

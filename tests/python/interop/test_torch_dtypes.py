@@ -12,8 +12,7 @@ pytestmark = pytest.mark.parametrize("name", dtypes.DTYPES)
 
 
 @pytest.fixture
-def theirs(name, set_semantics):
-    set_semantics(True)
+def theirs(name):
     return (torch.tensor([[0, 1, 100], [3, 0, 5]]) * (1 + 2j if "complex" in name else 1)).to(getattr(torch, name)).T
 
 

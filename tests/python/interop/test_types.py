@@ -94,8 +94,6 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     names += ("spiraltorch._search.transactions.Result",)
     # The operators of batched tensors are made at run time.
     names += (r"spiraltorch\._tensor\.batched\.Batched\.__\w+__",)
-    # An override has the signature of the function that it replaces.
-    names += (r"spiraltorch\._legacy\.\w+\.\w+",)
     # An alias that is a string at run time, and the classes that mypy invents for callable(x).
     names += ("spiraltorch._core.dtypes.ArrayLike", r".*<callable subtype of object>\d*")
     known.write_text("\n".join(names), encoding="utf-8")

@@ -32,11 +32,9 @@ def penalty_gradients(torch, name):
 
 
 @pytest.mark.parametrize("name", LAYERS)
-def test_gradient_penalty(name, both_semantics):
+def test_gradient_penalty(name):
     expected, found = penalty_gradients(theirs, name), penalty_gradients(ours, name)
     assert not (expected[0].any() or expected[1].any() or expected[3].any()) and expected[5] is None
-    if not both_semantics:
-        expected[1] = expected[3] = None  # the input and the bias
     assert [each is None for each in found] == [each is None for each in expected]
     for mine, reference in zip(found, expected, strict=True):
         if reference is not None:
@@ -54,26 +52,26 @@ def derivative(y, x):
 
 @pytest.mark.parametrize("activation", [ours.nn.ReLU, ours.nn.Hardsigmoid])
 @pytest.mark.parametrize("wrap", [lambda model, x: model(x), ours.utils.checkpoint.checkpoint], ids=["plain", "checkpoint"])
-def test_every_order(wrap, activation, both_semantics):
+def test_every_order(wrap, activation):
     model, x = network(activation)
-    y = derivative(wrap(model.requires_grad_(not both_semantics), x), x)
+    y = derivative(wrap(model.requires_grad_(False), x), x)
     for _ in range(3):
         y = derivative(y, x)
         assert y.tolist() == [[0]] * 5
     y.square().sum().backward()
-    assert x.grad.tolist() == [[0]] * 5 if both_semantics else x.grad is None
+    assert x.grad.tolist() == [[0]] * 5
 
 
 @pytest.mark.parametrize("layer", [ours.relu, lambda x: ours.nn.functional.max_pool1d(x, 2),
                                    lambda x: ours.utils.checkpoint.checkpoint(ours.relu, x)], ids=["relu", "max_pool1d", "checkpoint"])
-def test_a_constant_gradient_has_no_graph_in_the_legacy_mode(layer, both_semantics):
+def test_a_constant_gradient_has_a_graph(layer):
     x = ours.tensor([[[1., -1.]]], requires_grad=True)
     slope = derivative(layer(x), x)
     layer(x).sum().backward(create_graph=True)
-    assert slope.tolist() == [[[1, 0]]] and slope.requires_grad == x.grad.requires_grad == bool(both_semantics)
+    assert slope.tolist() == [[[1, 0]]] and slope.requires_grad and x.grad.requires_grad
 
 
-def test_hooks_run_once_beside_an_input_that_gets_zeros(both_semantics):
+def test_hooks_run_once_beside_an_input_that_gets_zeros():
     model, x = network()
     slope, calls = derivative(model(x), x), []
     slope.register_hook(calls.append)
@@ -83,26 +81,26 @@ def test_hooks_run_once_beside_an_input_that_gets_zeros(both_semantics):
     assert len(calls) == 1 and slope.grad.tolist() == [[1]] * 5
 
 
-def test_allow_unused(both_semantics):
+def test_allow_unused():
     model, x = network()
     before, after = ours.autograd.grad(derivative(model(x), x).sum(), (model[0].bias, model[2].bias), allow_unused=True)
-    assert after is None and (before.tolist() == [0] * 8 if both_semantics else before is None)
+    assert after is None and before.tolist() == [0] * 8
 
 
-def test_allow_unused_with_a_derivative_inside_a_checkpoint(both_semantics):
+def test_allow_unused_with_a_derivative_inside_a_checkpoint():
     model, x = network()
     slope = ours.utils.checkpoint.checkpoint(lambda x: derivative(model(x), x), x)
     found, = ours.autograd.grad(slope.sum(), model[0].bias, allow_unused=True)
-    assert found.tolist() == [0] * 8 if both_semantics else found is None
+    assert found.tolist() == [0] * 8
 
 
-def test_a_linear_function_is_still_refused(both_semantics):
+def test_a_linear_function_is_still_refused():
     model, x = network(ours.nn.Identity)
     with pytest.raises(RuntimeError, match="not have been used"):
         derivative(derivative(model(x), x), x)
 
 
-def test_zeros_need_no_forward_graph_and_keep_earlier_gradients(both_semantics):
+def test_zeros_need_no_forward_graph_and_keep_earlier_gradients():
     model, x = network()
     loss = model(x).sum()
     penalty = derivative(loss, x).square().sum()

@@ -9,7 +9,7 @@ pytest.importorskip("numpy")
 import spiraltorch as st  # noqa: E402
 
 
-def test_a_held_gradient_follows_a_conversion(torch_semantics):
+def test_a_held_gradient_follows_a_conversion():
     model = st.nn.Linear(1, 1)
     model(st.ones(1)).backward()
     held = model.bias.grad
@@ -26,19 +26,19 @@ def test_a_held_gradient_follows_a_conversion(torch_semantics):
 
 
 @pytest.mark.parametrize("alias", [copy.copy, st.Tensor, st.FloatTensor, lambda x: x.new(x)])
-def test_shallow_copies_share_memory(alias, both_semantics):
+def test_shallow_copies_share_memory(alias):
     w = st.ones(2)
     assert alias(w) is not w and alias(w).zero_().tolist() == [0, 0]
-    assert w.tolist() == [0, 0] if both_semantics else w.tolist() == [1, 1]
+    assert w.tolist() == [0, 0]
 
 
-def test_what_a_shallow_copy_keeps(both_semantics):
+def test_what_a_shallow_copy_keeps():
     p = st.nn.Parameter(st.ones(2))
     p.tag = [1]
     other = copy.copy(p)
     other.sum().backward()
     assert type(other) is st.nn.Parameter and other.tag is p.tag and other.grad.tolist() == [1, 1] and p.grad is None
-    assert st.Tensor(p).requires_grad == both_semantics and copy.copy(st.ones(2, device="meta")).is_meta
+    assert st.Tensor(p).requires_grad and copy.copy(st.ones(2, device="meta")).is_meta
 
 
 def saved_views():
@@ -51,7 +51,7 @@ def saved_views():
 
 
 @pytest.mark.parametrize("library", ["spiraltorch", "torch"])
-def test_saved_views_share_memory(library, torch_semantics):
+def test_saved_views_share_memory(library):
     views, file = saved_views()
     loaded = pytest.importorskip(library).load(file)
     assert all(loaded[name].tolist() == view.tolist() for name, view in views.items())

@@ -9,7 +9,7 @@ import spiraltorch as st  # noqa: E402
 import spiraltorch.nn.functional as F  # noqa: E402
 from spiraltorch.nn.utils import prune  # noqa: E402
 
-pytestmark = [pytest.mark.usefixtures("both_semantics"), pytest.mark.filterwarnings("error")]
+pytestmark = pytest.mark.filterwarnings("error")
 AT = st.tensor([0, 1])
 MASK = st.tensor([True, True])
 

@@ -55,10 +55,11 @@ def test_libraries_find_a_version_of_pytorch(tmp_path):
 
 def test_placeholders_hide_nothing_that_is_implemented():
     ran = run("-c", "import spiraltorch as st, functools\n"
-              "from spiraltorch._core.placeholders import INERT, UNSUPPORTED\n"
+              "from spiraltorch._core.placeholders import FUNCTIONS, INERT, UNSUPPORTED\n"
               "for path, names in [*UNSUPPORTED.items(), *((path, ' '.join(values)) for path, values in INERT.items())]:\n"
               "    module = functools.reduce(lambda outer, name: getattr(outer, name, None), filter(None, path.split('.')), st)\n"
-              "    assert not [name for name in names.split() if hasattr(module, name)], path\n")
+              "    found = {name: getattr(module, name) for name in names.split() if hasattr(module, name)}\n"
+              "    assert found.items() <= ({} if path else FUNCTIONS).items(), path\n")
     assert ran.returncode == 0, ran.stderr
 
 
@@ -82,8 +83,8 @@ def test_pytorch_that_is_there_already_is_refused():
               "try: spiraltorch.as_torch()\n"
               "except RuntimeError as error: assert 'already' in str(error)\n"
               "else: raise AssertionError\n"
-              "from spiraltorch import meaning\n"
-              "assert sys.modules['torch'] is real and not meaning.torch_meaning\n")
+              "from spiraltorch._core import torch_mode\n"
+              "assert sys.modules['torch'] is real and not torch_mode.has_torch_defaults\n")
     assert ran.returncode == 0, ran.stderr
 
 

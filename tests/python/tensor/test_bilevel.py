@@ -32,7 +32,7 @@ def uneven_step(w, penalty):
     return w - st.tensor([0.2, 0.3, 0.25, 0.35, 0.4]).double() * st.autograd.grad(inner(w, penalty), w, create_graph=True)[0]
 
 
-def test_examples_hold(torch_semantics):
+def test_examples_hold():
     found = run_examples(page_examples("bilevel"))
     assert found.failed == 0 and found.attempted > 8 and doctest.testmod(bilevel) == (0, 4)
 

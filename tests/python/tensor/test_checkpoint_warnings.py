@@ -8,7 +8,7 @@ import spiraltorch as st
 from spiraltorch import nn
 from spiraltorch.utils.checkpoint import CheckpointWarning, checkpoint
 
-pytestmark = [pytest.mark.filterwarnings("error"), pytest.mark.usefixtures("both_semantics")]
+pytestmark = pytest.mark.filterwarnings("error")
 
 
 def network(*layers):
@@ -155,8 +155,8 @@ def test_a_function_receives_only_the_options_that_it_names(function):
     assert x.grad.item() == 3
 
 
-def test_options_and_other_keywords(both_semantics):
+def test_options_and_other_keywords():
     x = st.ones(1, requires_grad=True)
-    assert checkpoint(lambda x, **keywords: list(keywords), x, debug=True, size=2) == (["size"] if both_semantics else ["debug", "size"])
+    assert checkpoint(lambda x, **keywords: list(keywords), x, debug=True, size=2) == ["size"]
     with pytest.raises(ValueError, match="determinism_check"):
         checkpoint(nn.Tanh(), x, determinism_check="all")

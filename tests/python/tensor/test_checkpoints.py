@@ -72,15 +72,15 @@ def test_a_checkpoint_comes_back_as_it_was(tmp_path):
     assert plain(st.load(tmp_path / "numbers.pt")) == plain([0.5, 3])
 
 
-def test_dicts_of_tensors_are_written_as_ever(tmp_path):
+def test_the_extension_or_the_argument_selects_the_format(tmp_path):
     tensors = {"κ": st.tensor([1.0, -2.0]), "mask": st.tensor([True])}
     header = ('{"__metadata__": {"format": "pt"}, "κ": {"dtype": "F32", "shape": [2], "data_offsets": [0, 8]}, '
               '"mask": {"dtype": "BOOL", "shape": [1], "data_offsets": [8, 9]}}').encode().ljust(168)
-    for name in ("x.safetensors", "x.pt", "x"):
-        st.save(tensors, tmp_path / name)
+    for name, format in ("x.safetensors", None), ("x.pt", "safetensors"):
+        st.save(tensors, tmp_path / name, format=format)
         assert (tmp_path / name).read_bytes() == (168).to_bytes(8, "little") + header + b"\0\0\x80\x3f\0\0\0\xc0\1"
         assert plain(st.load(tmp_path / name)) == plain(tensors)
-    for format in ("pt", "npz"):
+    for format in (None, "pt", "npz"):
         st.save(tensors, tmp_path / "x.bin", format=format)
         assert zipfile.is_zipfile(tmp_path / "x.bin") and plain(st.load(tmp_path / "x.bin")) == plain(tensors)
 
@@ -141,10 +141,8 @@ def test_a_header_whose_length_looks_like_a_pickle(tmp_path):
 
 
 def test_what_cannot_be_saved_is_named(tmp_path):
-    for saved, words in [(nn.Linear(1, 1), r"obj is a Linear.*state_dict\(\)"),
-                         ({"a": [1, numpy.ones(2)]}, r"obj\['a'\]\[1\] is a ndarray")]:
-        with pytest.raises(TypeError, match=words):
-            st.save(saved, tmp_path / "x.pt")
+    with pytest.raises(TypeError, match="generator"):
+        st.save({"a": [1, (each for each in ())]}, tmp_path / "x.pt")
     with pytest.raises(TypeError, match="a .pt file takes more"):
         st.save({"step": 3}, tmp_path / "x.safetensors")
     with pytest.raises(ValueError, match="format: 'pth'"):
@@ -178,7 +176,7 @@ def test_nothing_in_a_file_is_run(protocol, tmp_path):
     for content in (archive_of(program).read(), b"\x80\x02" + program, archive_of(f"(S'touch {tmp_path}/ran'\nios\nsystem\n.").read()):
         (tmp_path / "x.pt").write_bytes(content)
         with pytest.raises(ValueError, match=r"x\.pt: .*" + ("DICT|" if protocol == 0 else "") + r"(posix\.|nt\.|os )system"):
-            st.load(tmp_path / "x.pt", weights_only=False)
+            st.load(tmp_path / "x.pt")
     assert os.listdir(tmp_path) == ["x.pt"]
 
 

@@ -22,7 +22,7 @@ class Scaled(nn.Parameter):
 
 
 @copiers
-def test_attributes_and_classes_are_kept(copier, both_semantics):
+def test_attributes_and_classes_are_kept(copier):
     for x in (st.ones(2), nn.Parameter(st.ones(2)), nn.Buffer(st.ones(2), persistent=False), Scaled(st.ones(2), 3)):
         x.units, x.itself = ["m"], x
         made = copier(x)
@@ -64,8 +64,8 @@ class Stateless:
 
 
 @pytest.fixture
-def subclass_with(torch_semantics, monkeypatch):
-    """A class gets the semantics under which it is defined, and pickle must find it in this module."""
+def subclass_with(monkeypatch):
+    """Pickle must find the class in this module."""
     def define(methods):
         monkeypatch.setitem(globals(), "Subclass", type("Subclass", (methods, st.Tensor), {"__module__": __name__}))
         return globals()["Subclass"]
@@ -104,13 +104,6 @@ class LockedParameter(nn.Parameter):
         return {"lock": threading.Lock()}
 
 
-def test_the_legacy_mode_ignores_state_methods(set_semantics):
-    set_semantics(False)
-    x = LockedParameter(st.ones(2))
-    for made in copy.copy(x), pickle.loads(pickle.dumps(x)):
-        assert made.tolist() == [1, 1] and not hasattr(made, "lock")
-
-
 def test_state_methods_on_the_meta_device(subclass_with):
     cls = subclass_with(WithoutLock)
     x = st.ones(2, device="meta").as_subclass(cls)
@@ -120,7 +113,7 @@ def test_state_methods_on_the_meta_device(subclass_with):
 
 
 @copiers
-def test_hooks_are_not_kept(copier, both_semantics):
+def test_hooks_are_not_kept(copier):
     x = st.ones(2, requires_grad=True)
     x.register_hook(lambda gradient: gradient * 5)
     x.grad = st.zeros(2)
@@ -147,17 +140,14 @@ def test_a_subclass_may_define_reduce():
 
 
 @copiers
-def test_an_attribute_that_cannot_be_pickled(copier, both_semantics):
+def test_an_attribute_that_cannot_be_pickled(copier):
     x = st.ones(2)
     x.lock, x.unit = threading.Lock(), "m"
-    if both_semantics:
-        with pytest.raises(TypeError, match="lock"):
-            copier(x)
-    else:
-        assert vars(copier(x)).keys() & {"lock", "unit"} == {"unit"}
+    with pytest.raises(TypeError, match="lock"):
+        copier(x)
 
 
-def test_deepcopy_of_views_shares_memory(torch_semantics):
+def test_deepcopy_of_views_shares_memory():
     base = st.arange(6.0).reshape(2, 3)
     whole, column, transposed, empty = copy.deepcopy([base, base[:, 1], base.T, base[:0]])
     column += 10
@@ -167,7 +157,7 @@ def test_deepcopy_of_views_shares_memory(torch_semantics):
     assert [copy.deepcopy(st.from_numpy(part)).tolist() for part in (array[1::2], array[::-2])] == [[1, 3, 5], [5, 3, 1]]
 
 
-def test_deepcopy_keeps_the_gradient_except_of_a_parameter(both_semantics):
+def test_deepcopy_keeps_the_gradient_except_of_a_parameter():
     x, parameter = st.ones(2, requires_grad=True), nn.Parameter(st.ones(2))
     (x * 3 + parameter).sum().backward()
     made = copy.deepcopy(x)
@@ -176,7 +166,7 @@ def test_deepcopy_keeps_the_gradient_except_of_a_parameter(both_semantics):
     assert made.tolist() == [-2, -2] and x.tolist() == [1, 1]
 
 
-def test_deepcopy_of_a_meta_parameter(both_semantics):
+def test_deepcopy_of_a_meta_parameter():
     x = nn.Linear(2, 3, device="meta").weight
     made = copy.deepcopy(x)
     assert type(made) is type(x) and isinstance(made, nn.Parameter) and made.is_meta and made.requires_grad and made.shape == (3, 2)
@@ -192,7 +182,7 @@ def test_asarray_copies_only_if_it_must():
 
 
 @pytest.mark.parametrize("dtype", [st.float32, st.bfloat16, st.bool, st.int8])
-def test_from_dlpack_shares(dtype, torch_semantics):
+def test_from_dlpack_shares(dtype):
     x = st.zeros(2, 3, dtype=dtype)
     st.from_dlpack(st.utils.dlpack.to_dlpack(x[:, 1])).fill_(1)
     st.from_dlpack(x, copy=False)[0, 0] = 1
@@ -200,10 +190,10 @@ def test_from_dlpack_shares(dtype, torch_semantics):
     assert made.dtype is dtype and made.tolist() == x.tolist() == [[1, 1, 0], [0, 1, 0]] and made.data_ptr() != x.data_ptr()
 
 
-def test_the_copy_argument_of_from_dlpack(both_semantics):
+def test_the_copy_argument_of_from_dlpack():
     array = numpy.zeros(3, "float32")
     added = [st.from_dlpack(array, copy=each).add_(number).tolist() for number, each in ((1, False), (2, True), (4, None))]
-    assert added == [[1] * 3, [3] * 3, [5] * 3] and array[0] == (5 if both_semantics else 1)
+    assert added == [[1] * 3, [3] * 3, [5] * 3] and array[0] == 5
     assert st.from_dlpack(numpy.ones(1, "uint16")).tolist() == [1]
     with pytest.raises(BufferError, match="copy: is False"):
         st.from_dlpack(numpy.ones(1, "uint16"), copy=False)
@@ -212,12 +202,12 @@ def test_the_copy_argument_of_from_dlpack(both_semantics):
 
 
 @pytest.mark.skipif(numpy.lib.NumpyVersion(numpy.__version__) < "2.1.0", reason="NumPy exports no read-only arrays")
-def test_from_dlpack_copies_a_read_only_array(torch_semantics):
+def test_from_dlpack_copies_a_read_only_array():
     array = numpy.frombuffer(bytes(8), "float32")
     assert st.from_dlpack(array).add_(1).tolist() == [1, 1] and array.tolist() == [0, 0]
 
 
-def test_deepcopy_of_a_parameter_omits_what_cannot_be_copied(both_semantics):
+def test_deepcopy_of_a_parameter_omits_what_cannot_be_copied():
     x = nn.Parameter(st.ones(2))
     x.locks, x.doubled, x.unit = [threading.Lock()], x * 2, "m"
     assert vars(copy.deepcopy(x)).keys() & {"locks", "doubled", "unit"} == {"unit"}

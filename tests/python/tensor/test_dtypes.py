@@ -14,25 +14,12 @@ NARROW = ["float16", "int8", "uint8", "int16", "int32"]
 ALL = [*NARROW, "bfloat16", "bool", "float32", "float64", "int64", "complex64", "complex128"]
 
 
-@pytest.fixture
-def keeps_dtypes(set_semantics):
-    """The part of as_torch() that concerns the conversion of arrays and files."""
-    set_semantics(True)
-
-
 def sample(name):
     return st.tensor([[0, 1, 100], [3, 0, 5]]).to(name) * (1 + 2j if "complex" in name else True)
 
 
-@pytest.mark.parametrize("name", NARROW)
-def test_narrow_arrays_are_widened_by_default(name):
-    array, wide = numpy.array([1, 100], name), st.float32 if name == "float16" else st.int64
-    assert {convert(array).dtype for convert in (st.tensor, st.from_numpy, st.from_dlpack, st.as_tensor)} == {wide}
-    assert st.tensor(array, dtype=getattr(st, name)).numpy().dtype == array.dtype
-
-
 @pytest.mark.parametrize("name", [each for each in ALL if each not in ("bfloat16", "bool")])
-def test_arrays_keep_their_dtype_after_as_torch(name, keeps_dtypes):
+def test_arrays_keep_their_dtype_after_as_torch(name):
     array = numpy.array([1, 100], name)
     assert {convert(array).dtype for convert in (st.tensor, st.from_numpy, st.from_dlpack, st.as_tensor)} == {getattr(st, name)}
     shared = st.from_numpy(array)
@@ -40,13 +27,13 @@ def test_arrays_keep_their_dtype_after_as_torch(name, keeps_dtypes):
     assert shared.tolist() == [7, 100] and numpy.from_dlpack(shared).dtype == array.dtype
 
 
-def test_python_numbers_after_as_torch(keeps_dtypes):
+def test_python_numbers():
     assert [st.tensor(each).dtype for each in ([1], [1.0], [1j], [True], [numpy.uint8(1)])] == [st.int64, st.float32, st.complex64, st.bool,
                                                                                                st.uint8]
     assert st.tensor(numpy.array([2**40], "uint64")).dtype is st.int64 and st.tensor(numpy.array([1], ">i4")).dtype is st.int32
 
 
-def test_tensors_give_tensors_after_as_torch(keeps_dtypes):
+def test_tensors_give_tensors():
     x = st.tensor([1.0, 2.0, 4.0, 8.0])
     for found, expected in [(st.fft.frft(x, 0.5), st.fft.frft(x.numpy(), 0.5)), (st.fft.differint(x, 1), [1, 1, 2, 4]),
                             (x.var(0, where=x < 3), 0.25), (x.std(dtype=st.float64), x.numpy().std())]:
@@ -65,13 +52,13 @@ def test_bytes_wrap_around_and_mask():
     assert x.sum().dtype is st.int64 and repr(x).endswith(".uint8)") and (x.element_size(), x.nbytes, st.iinfo(x.dtype).max) == (1, 2, 255)
 
 
-def test_conversions_of_release_3():
+def test_promotion_of_scalars_arrays_and_bools():
     x = st.ones(2)
-    assert (x + st.tensor(1.0, dtype=st.float64)).dtype is st.float64 and (x + numpy.ones(2)).dtype is st.float32
-    assert st.where(x > 0, 1, 0).dtype is st.arange(2).relu().dtype is (st.arange(1, 3)**-1).dtype is st.float32
-    assert (-(x > 0)).tolist() == [-1, -1] and st.arange(2).masked_fill(x > 0, 0.5).tolist() == [0.5, 0.5]
-    assert st.add(numpy.ones(2), x).dtype is st.float32 and (x > 0).add(x > 0, alpha=2).tolist() == [3, 3]
-    assert (x == None).tolist() == [False, False]  # noqa: E711
+    assert (x + st.tensor(1.0, dtype=st.float64)).dtype is (x + numpy.ones(2)).dtype is st.float32
+    assert st.where(x > 0, 1, 0).dtype is st.arange(2).relu().dtype is st.int64 and (st.arange(1, 3)**-1).dtype is st.float32
+    assert (-(x > 0)).tolist() == [-1, -1] and st.arange(2).masked_fill(x > 0, 0.5).tolist() == [0, 0]
+    assert st.add(numpy.ones(2), x).dtype is st.float32 and (x > 0).add(x > 0, alpha=2).tolist() == [True, True]
+    assert (x == None) is False  # noqa: E711
 
 
 def test_calls_that_pytorch_rejects_keep_running():
@@ -118,7 +105,7 @@ def test_bounds_beyond_a_narrow_dtype():
 
 
 @pytest.mark.parametrize("name", ALL)
-def test_dlpack(name, keeps_dtypes):
+def test_dlpack(name):
     class Exporter:
         __dlpack__, __dlpack_device__ = staticmethod(sample(name).T.__dlpack__), staticmethod(lambda: (1, 0))
 
@@ -136,18 +123,15 @@ def test_pickles_and_copies(name):
 
 @pytest.mark.parametrize("format", ["pt", "safetensors", "npz"])
 @pytest.mark.parametrize("name", ALL)
-def test_files(name, format, set_semantics):
+def test_files(name, format):
     x, file = sample(name).T, io.BytesIO()
     if (name, format) in (("bfloat16", "npz"), ("complex128", "safetensors")):
         with pytest.raises(TypeError, match="cannot store"):
             st.save({"x": x}, file, format=format)
         return
     st.save({"x": x}, file, format=format)
-    widened = st.load(io.BytesIO(file.getvalue()))["x"]
-    assert widened.dtype.name == ("float32" if "float16" in name else "int64" if name in NARROW else name)
-    set_semantics(True)
     kept = st.load(io.BytesIO(file.getvalue()))["x"]
-    assert kept.dtype is x.dtype and kept.tolist() == widened.tolist() == x.tolist()
+    assert kept.dtype is x.dtype and kept.tolist() == x.tolist()
 
 
 def test_the_default_dtype():

@@ -39,7 +39,7 @@ CASES = {
 
 
 @pytest.mark.parametrize(("call", "ours", "pytorchs"), CASES.values(), ids=CASES)
-def test_error_classes(call, ours, pytorchs, both_semantics):
+def test_error_classes(call, ours, pytorchs):
     with pytest.raises(pytorchs) as caught:
         call(st.ones(2, 3))
     assert isinstance(caught.value, ours) and type(pickle.loads(pickle.dumps(caught.value))) is caught.type

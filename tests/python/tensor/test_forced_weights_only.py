@@ -13,7 +13,7 @@ FORBID, ALLOW = "TORCH_FORCE_WEIGHTS_ONLY_LOAD", "TORCH_FORCE_NO_WEIGHTS_ONLY_LO
 
 
 @pytest.fixture
-def load(torch_semantics):
+def load():
     file = io.BytesIO()
     st.save(argparse.Namespace(lr=0.5), file)
     return lambda **options: st.load(io.BytesIO(file.getvalue()), **options).lr
@@ -28,14 +28,15 @@ def test_forbidding_overrides_the_argument(load, monkeypatch, value):
         assert load(weights_only=False) == 0.5
 
 
-def test_allowing_changes_only_the_default(load, monkeypatch, set_semantics):
+def test_allowing_changes_only_the_default(load, monkeypatch):
     monkeypatch.setenv(ALLOW, "1")
+    monkeypatch.setattr("spiraltorch._core.torch_mode.has_torch_defaults", True)
     with pytest.warns(UserWarning, match=ALLOW) as caught:
         assert load() == 0.5
     assert caught[0].filename == __file__ and load(weights_only=False) == 0.5
     with pytest.raises(pickle.UnpicklingError):
         load(weights_only=True)
-    set_semantics(False)
+    monkeypatch.setattr("spiraltorch._core.torch_mode.has_torch_defaults", False)
     with pytest.raises(pickle.UnpicklingError):
         load()
 

@@ -7,6 +7,7 @@ import pytest
 numpy = pytest.importorskip("numpy")
 st = pytest.importorskip("spiraltorch")
 attention = pytest.importorskip("spiraltorch.nn._operators.attention")
+from stored_generators import PCG_STATE_OF_SEED_5  # noqa: E402
 
 
 def from_scores(query, key, value, mask=None, diagonal=None, scale=None, dropout_p=0.0):
@@ -22,7 +23,7 @@ def from_scores(query, key, value, mask=None, diagonal=None, scale=None, dropout
 
 def two_orders(function, inputs, options):
     """The result, its gradients by the kernel and by the decomposition, and second derivatives."""
-    st.manual_seed(1)
+    st.set_rng_state(st.tensor(PCG_STATE_OF_SEED_5))  # on the CPU, only such a generator makes both functions draw the kernel's mask
     result = function(*inputs, **options)
     loss = result.sin().sum()
     recorded = st.autograd.grad(loss, inputs, create_graph=True)

@@ -41,15 +41,14 @@ def test_what_raised_still_raises():
         st.lorentz.exp(POINTS.clone().requires_grad_())
 
 
-def test_a_draw_in_place_passes_gradients_to_vectors_of_parameters(both_semantics):
+def test_a_draw_in_place_passes_gradients_to_vectors_of_parameters():
     shift = st.zeros(3, requires_grad=True)
     (st.empty(3).normal_(shift) + st.empty(3).uniform_(shift, shift + 1)).sum().backward()
     assert shift.grad.tolist() == pytest.approx([2, 2, 2])
 
 
 @pytest.mark.parametrize("frequencies", [st.fft.fftfreq, st.fft.rfftfreq])
-def test_the_spacing_of_frequencies_gets_its_gradient(set_semantics, frequencies):
-    set_semantics(False)
+def test_the_spacing_of_frequencies_gets_its_gradient(frequencies):
     spacing = st.tensor(0.5, requires_grad=True)
     frequencies(4, spacing)[1].backward()
     assert spacing.grad.item() == -1

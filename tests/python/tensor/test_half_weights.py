@@ -90,7 +90,7 @@ def test_central_differences_are_rounded_once():
 
 @pytest.mark.parametrize("dtype", ["float16", "bfloat16"])
 @pytest.mark.parametrize("name", half_sums.CASES)
-def test_sums_by_index_are_rounded_once(name, dtype, torch_semantics):
+def test_sums_by_index_are_rounded_once(name, dtype):
     half_sums.check(name, dtype, "cpu")
 
 
@@ -103,7 +103,7 @@ def test_sums_by_index_are_rounded_once(name, dtype, torch_semantics):
     lambda x, i, terms: x.permute(1, 0, 2).scatter_add_(1, i.reshape(3, 10, 2), terms(3, 10, 2)),
     lambda x, i, terms: x.index_put_((i[0],), terms(50, 40), accumulate=True),
 ])
-def test_sums_into_a_few_slices_of_a_large_target(call, dtype, torch_semantics):
+def test_sums_into_a_few_slices_of_a_large_target(call, dtype):
     index = st.tensor(numpy.random.default_rng(0).integers(0, 30, 60) ** 2 % 300)
     target = normal(300, 50, 40).to(dtype)
     expected = call(target.float(), index, lambda *shape: normal(*shape).to(dtype).float()).to(dtype)
@@ -114,7 +114,6 @@ def test_sums_into_a_few_slices_of_a_large_target(call, dtype, torch_semantics):
 def test_a_sum_into_a_few_rows_allocates_no_copy_of_the_table():
     script = """if True:
         import re, numpy, spiraltorch as st
-        st.use_torch_semantics()  # so that the table is not copied
         def peak_after_adding(table):
             table.index_add_(0, st.tensor([7, 1, 7]), st.ones(3, 256, dtype=st.float16))
             return int(re.search(r"VmPeak:\\s*(\\d+) kB", open("/proc/self/status").read())[1])

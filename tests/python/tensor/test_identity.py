@@ -8,16 +8,11 @@ import pytest
 
 import spiraltorch as st
 
-ANY_SEMANTICS, SHARING = [], []
+PROGRAMS = []
 
 
-def anywhere(program):
-    ANY_SEMANTICS.append(program)
-    return program
-
-
-def sharing(program):
-    SHARING.append(program)
+def compared(program):
+    PROGRAMS.append(program)
     return program
 
 
@@ -35,7 +30,7 @@ def ramp(torch, *shape):
 # ---- freezing -----------------------------------------------------------------------------------------------------------
 
 
-@anywhere
+@compared
 def frozen_in_one_of_two_forward_passes(torch):
     results = []
     for create_graph in False, True:
@@ -51,7 +46,7 @@ def frozen_in_one_of_two_forward_passes(torch):
     return results
 
 
-@anywhere
+@compared
 def frozen_among_many_inputs(torch):
     parts = [torch.ones(2, requires_grad=number % 3 == 0) for number in range(9)]
     table = torch.ones(3, 2)
@@ -65,7 +60,7 @@ def frozen_among_many_inputs(torch):
 # ---- conversions --------------------------------------------------------------------------------------------------------
 
 
-@anywhere
+@compared
 def conversion_keeps_objects_hooks_and_ties(torch):
     model, calls = filled(torch, torch.nn.Sequential(torch.nn.Linear(2, 2), torch.nn.Linear(2, 2))), []
     model[1].weight = model[0].weight
@@ -81,7 +76,7 @@ def conversion_keeps_objects_hooks_and_ties(torch):
     return [is_same, model[1].weight is model[0].weight, calls, norm, *(each.grad for each in model.parameters())]
 
 
-@anywhere
+@compared
 def optimizers_follow_a_conversion(torch):
     model = filled(torch, torch.nn.Linear(2, 1))
     optimizer = torch.optim.SGD(model.parameters(), 0.125, momentum=0.5)
@@ -95,7 +90,7 @@ def optimizers_follow_a_conversion(torch):
 # ---- data ---------------------------------------------------------------------------------------------------------------
 
 
-@anywhere
+@compared
 def writes_through_data(torch):
     layer, convolution = filled(torch, torch.nn.Linear(3, 2)), filled(torch, torch.nn.Conv2d(1, 1, 2))
     results = []
@@ -109,7 +104,7 @@ def writes_through_data(torch):
     return results
 
 
-@anywhere
+@compared
 def binarized_training(torch):
     layer = filled(torch, torch.nn.Linear(3, 2))
     optimizer = torch.optim.Adam(layer.parameters(), 0.11)
@@ -125,7 +120,7 @@ def binarized_training(torch):
     return [x.grad, *layer.parameters()]
 
 
-@anywhere
+@compared
 def checked_writes_are_still_rejected(torch):
     def is_rejected(saved, write):
         x = ramp(torch, 2)
@@ -145,7 +140,7 @@ def checked_writes_are_still_rejected(torch):
     return [*results, is_rejected(w.view(2), lambda: w.add_(1))]
 
 
-@sharing
+@compared
 def writes_through_data_reach_strided_views(torch):
     w, x = ramp(torch, 3, 2), ramp(torch, 2, 2)
     loss = torch.nn.functional.linear(x, w.t().t()[::2]).sum()
@@ -154,7 +149,7 @@ def writes_through_data_reach_strided_views(torch):
     return [x.grad]
 
 
-@sharing
+@compared
 def kept_views(torch):
     w = ramp(torch, 4)
     views, optimizer = [w.view(2, 2).t(), w[1::2], w.view(2, 2).diagonal(), w.expand(2, 4)], torch.optim.SGD([w], 0.0625)
@@ -165,7 +160,7 @@ def kept_views(torch):
     return [w, *views]
 
 
-@sharing
+@compared
 def vectors_and_arrays(torch):
     layer, vector, array = torch.nn.Linear(2, 1), torch.arange(3.0), numpy.ones(2, "float32")
     torch.nn.utils.vector_to_parameters(vector, layer.parameters())
@@ -178,7 +173,7 @@ def vectors_and_arrays(torch):
 # ---- gradients ----------------------------------------------------------------------------------------------------------
 
 
-@sharing
+@compared
 def assigned_gradients(torch):
     results = []
     for part in "flat[1:5].view(2, 2)", "flat[::2].view(2, 2)", "flat[:4].view(2, 2).t()":
@@ -194,7 +189,7 @@ def assigned_gradients(torch):
     return results
 
 
-@sharing
+@compared
 def views_of_a_gradient_follow_it(torch):
     w = ramp(torch, 2, 2)
     w.square().sum().backward()
@@ -205,7 +200,7 @@ def views_of_a_gradient_follow_it(torch):
     return [first, transposed.softmax(1)]
 
 
-@sharing
+@compared
 def set_keeps_a_parameter_in_its_optimizer(torch):
     w = ramp(torch, 2)
     optimizer = torch.optim.SGD([w], 0.5)
@@ -227,14 +222,8 @@ def assert_like_pytorch(program):
 
 
 @pytest.mark.torch
-@pytest.mark.parametrize("program", ANY_SEMANTICS)
-def test_in_either_semantics(program, both_semantics):
-    assert_like_pytorch(program)
-
-
-@pytest.mark.torch
-@pytest.mark.parametrize("program", SHARING)
-def test_in_the_semantics_of_pytorch(program, torch_semantics):
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_programs_match_pytorch(program):
     assert_like_pytorch(program)
 
 
@@ -242,7 +231,7 @@ def test_in_the_semantics_of_pytorch(program, torch_semantics):
 
 
 @pytest.mark.parametrize("kind", [st.float64, st.bfloat16])
-def test_a_conversion_between_forward_and_backward_keeps_gradients(kind, both_semantics):
+def test_a_conversion_between_forward_and_backward_keeps_gradients(kind):
     model, reference, calls = filled(st, st.nn.Linear(2, 2)), filled(st, st.nn.Linear(2, 2)), []
     model.weight.register_hook(calls.append)
     (reference(ramp(st, 3, 2)).square().sum() * 2).backward()
@@ -269,16 +258,7 @@ def test_a_conversion_frees_each_tensor_as_it_goes():
     assert alive == [4, 3, 2, 1]
 
 
-def test_a_kept_copy_is_not_reused():
-    """It would have the elements from before the optimizer's step."""
-    w = ramp(st, 2, 2)
-    transposed = w.t()
-    (transposed * 3).sum().backward()
-    with pytest.raises(RuntimeError, match="freed by an earlier backward pass"):
-        (transposed * 3).sum().backward()
-
-
-def test_earlier_releases_copied_assigned_tensors():
+def test_assigned_tensors_share_their_memory():
     layer, flat, array = st.nn.Linear(1, 1), st.zeros(2), numpy.zeros(1, "float32")
     st.nn.utils.vector_to_parameters(flat, layer.parameters())
     layer.bias.grad = gradient = st.zeros(1)
@@ -286,10 +266,10 @@ def test_earlier_releases_copied_assigned_tensors():
     layer(x).backward()
     flat += 1
     array += 1
-    assert [each.tolist() for each in (gradient, layer.bias.grad, layer.bias, x)] == [[0], [1], [0], [0]]
+    assert [each.tolist() for each in (gradient, layer.bias.grad, layer.bias, x)] == [[1], [1], [1], [1]]
 
 
-def test_assignments_that_do_not_fit(torch_semantics):
+def test_assignments_that_do_not_fit():
     w, ones = ramp(st, 2), st.ones(1)
     with pytest.raises(ValueError, match="shape, dtype and device"):
         w.grad = st.zeros(2, dtype=st.float64)
@@ -300,7 +280,7 @@ def test_assignments_that_do_not_fit(torch_semantics):
     assert w.grad.tolist() == [2, 2] and ones.tolist() == [1] and w.tolist() == [-1.5, -0.5]
 
 
-def test_an_earlier_state_dict_keeps_its_precision(both_semantics):
+def test_an_earlier_state_dict_keeps_its_precision():
     model = st.nn.Sequential(st.nn.Linear(3, 3), st.nn.Linear(3, 3))
     model[1].weight = weight = model[0].weight
     state, expected = model.state_dict(), weight.tolist()
@@ -309,7 +289,7 @@ def test_an_earlier_state_dict_keeps_its_precision(both_semantics):
     assert weight.tolist() == expected and state["0.weight"].data_ptr() == state["1.weight"].data_ptr()
 
 
-def test_asarray_shares_the_version_of_its_argument(torch_semantics):
+def test_asarray_shares_the_version_of_its_argument():
     x = st.ones(2)
     y = st.asarray(x, requires_grad=True).square().sum()
     x.mul_(2)

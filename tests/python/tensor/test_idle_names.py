@@ -154,9 +154,7 @@ def test_errors_of_settings_and_capsules_are_runtime_errors():
         assert isinstance(caught.value, kind)
 
 
-def test_unknown_device_types(set_semantics):
-    assert torch.device("foo").type == "foo"
-    set_semantics(True)
+def test_unknown_device_types():
     assert torch.device("xla:1").index == 1
     with pytest.raises(RuntimeError, match="unknown type"):
         torch.device("foo")

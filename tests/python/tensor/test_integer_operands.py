@@ -6,7 +6,7 @@ np = pytest.importorskip("numpy")
 import spiraltorch as st  # noqa: E402
 import spiraltorch.nn.functional as F  # noqa: E402
 
-pytestmark = [pytest.mark.usefixtures("both_semantics"), pytest.mark.filterwarnings("error")]
+pytestmark = pytest.mark.filterwarnings("error")
 
 
 def described(x):

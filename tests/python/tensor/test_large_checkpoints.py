@@ -50,11 +50,11 @@ def test_an_interrupted_save_leaves_the_old_file(format, tmp_path, monkeypatch):
 
 
 def test_metadata(tmp_path):
-    st.save({"a": st.ones(2)}, tmp_path / "x", metadata={"step": "3"})
-    tensors, metadata = st.load(tmp_path / "x", "meta", return_metadata=True)
+    st.save({"a": st.ones(2)}, tmp_path / "x.safetensors", metadata={"step": "3"})
+    tensors, metadata = st.load(tmp_path / "x.safetensors", "meta", return_metadata=True)
     assert tensors["a"].is_meta and metadata == {"format": "pt", "step": "3"}
     with pytest.raises(TypeError, match="metadata: .* strings"):
-        st.save({}, tmp_path / "x", metadata={"step": 3})
+        st.save({}, tmp_path / "x.safetensors", metadata={"step": 3})
     with pytest.raises(ValueError, match="metadata: only a .safetensors"):
         st.save({}, tmp_path / "x.npz", metadata={})
 

@@ -27,7 +27,7 @@ def test_what_is_in_a_module():
     assert list(model.parameters(recurse=False)) == [] and [name for name, _ in model.named_buffers()] == ["mask", "scratch"]
     assert sorted(model.state_dict()) == ["a.first.bias", "a.first.weight", "b.bias", "b.weight", "mask"]
     assert model.a.first is model["a"][0] and list(model) == ["a", "b"] and "b" in model and len(model) == 2
-    assert model.pop("b") is shared and model.keys() == ["a"]
+    assert model.pop("b") is shared and list(model.keys()) == ["a"]
     for name in ("keys", "training", "x.y", ""):
         with pytest.raises(KeyError, match="choose another"):
             model[name] = shared
@@ -104,23 +104,16 @@ def test_pickles_of_earlier_releases():
 # ---- order of arguments -------------------------------------------------------------------------------------------------
 
 
-def test_positions_that_tell_by_their_type():
-    assert nn.Conv2d(1, 2, 3, 1, 0, False).bias is None and nn.Conv2d(1, 2, 3, 1, 0, 0).bias is None
-    assert nn.Conv2d(1, 2, 3, 1, 0, True).bias is not None and nn.Conv2d(1, 2, 3, 1, 0, 2).dilation == 2
-    data = TensorDataset(torch.arange(5))
-    assert len(DataLoader(data, 2, False, True)) == 2 and len(DataLoader(data, 2, False, [4, 1, 0])) == 2
+def test_positional_arguments_have_pytorchs_order():
+    assert nn.Conv2d(1, 2, 3, 1, 0, 2).dilation == (2, 2) and len(DataLoader(TensorDataset(torch.arange(5)), 2, False, [4, 1, 0])) == 2
     q, k, v = torch.randn(3, 1, 4, 2)
-    causal = F.scaled_dot_product_attention(q, k, v, is_causal=True)
-    mask = torch.tril(torch.ones(4, 4)) > 0
-    for found in (F.scaled_dot_product_attention(q, k, v, True), F.scaled_dot_product_attention(q, k, v, mask)):
-        numpy.testing.assert_allclose(found.numpy(), causal.numpy(), rtol=1e-5, atol=1e-6)
-    params = [torch.ones(1, requires_grad=True)]
-    for group, found in ((optim.SGD(params, 0.1, 0.9, 0.0, 0.3).param_groups[0], ("weight_decay", 0.3)),
-                         (optim.SGD(params, 0.1, 0.9, 0.3, True).param_groups[0], ("weight_decay", 0.3))):
-        assert group[found[0]] == found[1] and group["dampening"] == 0
+    masked = F.scaled_dot_product_attention(q, k, v, torch.tril(torch.ones(4, 4)) > 0)
+    numpy.testing.assert_allclose(masked.numpy(), F.scaled_dot_product_attention(q, k, v, is_causal=True).numpy(), rtol=1e-5, atol=1e-6)
+    group = optim.SGD([torch.ones(1, requires_grad=True)], 0.1, 0.9, 0.2, 0.3).param_groups[0]
+    assert (group["dampening"], group["weight_decay"]) == (0.2, 0.3)
 
 
-def test_positions_that_the_switch_decides(torch_semantics):
+def test_positions_that_the_switch_decides():
     params = [torch.ones(1, requires_grad=True)]
     assert optim.SGD(params, 0.1, 0.9, 0.3).param_groups[0]["dampening"] == 0.3
     assert optim.SGD(params, 0.1, 0.9, 0, 0.3).param_groups[0]["weight_decay"] == 0.3
@@ -145,21 +138,16 @@ def test_what_is_not_supported_is_refused_by_name():
 # ---- definitions that the switch changes --------------------------------------------------------------------------------
 
 
-def test_the_causal_mask_with_fewer_queries_than_keys(set_semantics):
+def test_the_causal_mask_with_fewer_queries_than_keys():
     q, k, v = torch.zeros(1, 2, 1), torch.zeros(1, 4, 1), torch.arange(4).float().reshape(1, 4, 1)
-    assert F.scaled_dot_product_attention(q, k, v, is_causal=True).reshape(-1).tolist() == [1, 1.5]
-    set_semantics(True)
     assert F.scaled_dot_product_attention(q, k, v, is_causal=True).reshape(-1).tolist() == [0, 0.5]
     assert F.scaled_dot_product_attention(k, q, v[:, :2], is_causal=True).reshape(-1).tolist() == [0, 0.5, 0.5, 0.5]
 
 
-def test_other_definitions(set_semantics):
+def test_other_definitions():
     x, labels = torch.tensor([[1e-4, 0.0]]), torch.tensor([-5, 1])
-    ours = F.rms_norm(x, (2,))
-    assert F.cross_entropy(torch.zeros(2, 4), labels).item() == pytest.approx(math.log(4))
-    set_semantics(True)
     numpy.testing.assert_allclose(nn.RMSNorm(2)(x).detach().numpy(), x.numpy() / math.sqrt(1e-8 / 2 + 2**-23), rtol=1e-5)
-    assert F.rms_norm(x, (2,), None, 1e-6).tolist() == ours.tolist()
+    numpy.testing.assert_allclose(F.rms_norm(x, (2,), None, 1e-6).numpy(), x.numpy() / math.sqrt(1e-8 / 2 + 1e-6), rtol=1e-5)
     with pytest.warns(UserWarning, match="ignoring the label -5, although ignore_index is -100, is an extension"):
         assert F.cross_entropy(torch.zeros(2, 4), labels).item() == pytest.approx(math.log(4))
     assert F.cross_entropy(torch.zeros(2, 4), labels, ignore_index=-5).item() == pytest.approx(math.log(4))
@@ -170,7 +158,7 @@ def test_attention_with_masks():
     torch.manual_seed(4)
     layer, x = nn.MultiheadAttention(4, 2, batch_first=True), torch.randn(2, 3, 4)
     causal = torch.triu(torch.ones(3, 3), 1) > 0
-    plain, none = layer(x, x, x, causal)
+    plain, none = layer(x, x, x, None, False, causal)
     assert none is None
     found, shares = layer(x, x, x, attn_mask=torch.where(causal, -math.inf, 0.0), need_weights=True)
     numpy.testing.assert_allclose(found.detach().numpy(), plain.detach().numpy(), rtol=1e-4, atol=1e-6)

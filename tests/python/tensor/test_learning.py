@@ -309,7 +309,7 @@ def test_memory_goes_back():
     gc.collect()
 
 
-def test_the_page_learns(torch_semantics):
+def test_the_page_learns():
     blocks = page_examples("training")
     assert len(blocks) >= 3
     for block in blocks:

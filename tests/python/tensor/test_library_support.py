@@ -38,7 +38,7 @@ def test_trees_keep_their_containers():
     (lambda: nn.TransformerEncoderLayer(8, 2, 16, dropout=0), (5, 2, 8), 10 * (4 * 64 + 2 * 128) + 2 * 2 * 25 * 8),
     (lambda: nn.TransformerEncoderLayer(8, 2, 16, dropout=0.5), (5, 2, 8), 10 * (4 * 64 + 2 * 128) + 2 * 2 * 25 * 8),
 ])
-def test_flops_of_layers(layer, shape, products, both_semantics):
+def test_flops_of_layers(layer, shape, products):
     with FlopCounterMode(display=False) as counter:
         layer()(torch.ones(shape))
     assert counter.get_total_flops() == 2 * products
@@ -94,7 +94,7 @@ def test_compiled_operators_that_are_absent_raise_when_called():
         torch.ops.load_library("torch_scatter/_C.so")
 
 
-def test_the_gradient_of_position_sensitive_pooling_at_the_edge(both_semantics):
+def test_the_gradient_of_position_sensitive_pooling_at_the_edge():
     """torchvision's own backward pass clips regions differently from its forward pass."""
     x, rois = torch.arange(36.0, dtype=torch.float64).reshape(1, 4, 3, 3).requires_grad_(), torch.tensor([[0, 0, 0, 5, 4]]).double()
     assert torch.autograd.gradcheck(lambda x: torch.ops.torchvision.ps_roi_pool(x, rois, 1, 2, 2)[0], x)
@@ -110,7 +110,7 @@ def test_bad_input_of_torchvisions_operators():
             call()
 
 
-def test_a_damaged_image(both_semantics):
+def test_a_damaged_image():
     pytest.importorskip("PIL")
     content = torch.ops.image.encode_png(torch.arange(192, dtype=torch.uint8).reshape(3, 8, 8), 0)
     image = torch.ops.image.decode_image(content, 0)
@@ -120,7 +120,7 @@ def test_a_damaged_image(both_semantics):
             torch.ops.image.decode_png(damaged, 0)
 
 
-def test_bytes_are_resized_in_fixed_point(both_semantics):
+def test_bytes_are_resized_in_fixed_point():
     x = torch.tensor([[[[0, 255, 10, 200, 30]]]], dtype=torch.uint8)
     resized = [nn.functional.interpolate(x, (1, size), mode=mode, antialias=size < 5).flatten().tolist()
                for size, mode in ((2, "bilinear"), (7, "bicubic"))]

@@ -82,10 +82,6 @@ def test_windows(name, theirs):
     assert ours(1).tolist() == [1] and ours(0).tolist() == []
 
 
-def test_fft_of_a_plain_tensor_is_an_array_by_default():
-    assert isinstance(st.fft.rfft(st.ones(4)), numpy.ndarray) and isinstance(st.fft.fftfreq(4), numpy.ndarray)
-
-
 def test_ihfftn_fills_out():
     x, out = matrix(3, 6), st.zeros(3, 5, dtype=st.complex128)
     with st.no_grad():

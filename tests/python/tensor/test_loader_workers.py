@@ -21,7 +21,7 @@ import spiraltorch as st
 from spiraltorch.utils import data
 from spiraltorch.utils.data._utils import messages
 
-pytestmark = [pytest.mark.skipif(sys.platform != "linux", reason="forks, and reads /proc"), pytest.mark.usefixtures("torch_semantics")]
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="forks, and reads /proc")
 SCRIPT = pathlib.Path(__file__).with_name("as_torch") / "loader_workers.py"
 
 
@@ -244,12 +244,6 @@ def test_attributes_from_which_libraries_rebuild_a_loader():
     assert first.batch_sampler is first.batch_sampler and data.DataLoader(range(5), batch_sampler=first.batch_sampler).batch_size is None
     first.batch_size = 3
     assert len(first) == len(first.batch_sampler) == 2
-
-
-def test_the_legacy_loader_has_no_workers_and_draws_no_seed(set_semantics):
-    set_semantics(False)
-    state, batches = st.get_rng_state(), loader(lambda index: os.getpid(), worker_init_fn=pytest.fail)
-    assert set(batches) == {os.getpid()} and st.equal(st.get_rng_state(), state) and batches.collate_fn is None
 
 
 def start(*arguments):

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """A write either takes effect or warns."""
-import subprocess
-import sys
 import warnings
 
 import pytest
@@ -34,40 +32,9 @@ def run(statements):
     "F.relu(h, inplace=True)", "nn.LeakyReLU(inplace=True)(h)", "F.relu(w[0].neg_().sub_(1), inplace=True)", "h += 1", "h += 1; h *= 2",
     "w //= 2", "w **= 0.5; w -= 1", "F.batch_norm(st.eye(3), w[0], w[1], training=True)",
 ])
-def test_a_write_takes_effect_or_warns(statements, both_semantics):
+def test_a_write_takes_effect(statements):
     state, caught = run(statements)
-    assert (state != run("")[0]) == both_semantics
-    assert bool(caught) != both_semantics and all("a write had no effect" in str(each.message) for each in caught)
-
-
-def test_the_warning_names_the_line():
-    for statements in "pass\nnn.init.zeros_(w[0])\npass", "row = w[0]\nrow.zero_()\ndel row", "row = w[0]\nnn.init.zeros_(row)\npass":
-        assert [(each.filename, each.lineno) for each in run(statements)[1]] == [("program", 2)]
-
-
-def test_a_line_warns_once_and_also_at_exit():
-    program = "import spiraltorch as st; w = st.ones(2, 2)\nfor _ in range(3): w[0].zero_()\nrow = w[0]\nrow.zero_()\npass"
-    errors = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=900, check=True).stderr
-    assert [line.partition(": ")[0] for line in errors.splitlines() if "had no effect" in line] == ["<string>:2", "<string>:4"]
-
-
-@pytest.mark.parametrize("statements", [
-    "e = p.clone().detach(); e.mul_(.9)", "total = (p * p).sum().detach(); total += p.sum().detach()", "(w * 2)[0].zero_()",
-    "total = p.exp().detach(); total += p", "(w * 2)[0].detach()[1:].view(2, 1).zero_()", "x = w * 2; row = x[0]; del x; row.zero_()",
-])
-def test_no_write_is_lost_without_a_source(statements):
-    assert not run(statements)[1]
-
-
-@pytest.mark.parametrize("statements", [
-    "x = w * 2; row = x[0]; row.zero_(); del x, row", "row = (w * 2)[0]; row[1:].zero_()", "w.view(6)[1:].zero_()", "st.Tensor(w).zero_()",
-])
-def test_a_source_counts_at_the_time_of_the_write(statements):
-    assert len(run(statements)[1]) == 1
-
-
-def test_long_random_fills_warn():
-    assert run("x = st.zeros(2, 100_000); x[0].uniform_()")[1] and run("x = st.zeros(2, 100_000); nn.init.normal_(x[0])")[1]
+    assert state != run("")[0] and not caught
 
 
 @pytest.mark.parametrize("statements", [
@@ -86,13 +53,13 @@ def test_a_write_that_is_read_or_takes_effect_is_silent(statements):
 
 
 @pytest.mark.parametrize("statement", ["e[1] = 5", "e[1].fill_(5)", "e[1, :] = st.tensor(5.0)", "e[1, 0] = 5"])
-def test_filling_an_expanded_tensor_reaches_its_base(statement, torch_semantics):
+def test_filling_an_expanded_tensor_reaches_its_base(statement):
     base = st.zeros(3, 1)
     exec(statement, {"e": base.expand(3, 2), "st": st})
     assert base.flatten().tolist() == [0, 5, 0]
 
 
-def test_other_writes_to_an_expanded_tensor_warn_if_they_are_lost(torch_semantics):
+def test_other_writes_to_an_expanded_tensor_warn_if_they_are_lost():
     assert len(run("w[:, :1].expand(2, 3).add_(w)")[1]) == len(run("w[:, :1].expand(2, 3)[0] = w[0] * 2")[1]) == 1
     assert not run("w[:, :1].expand(2, 3).add_(w).sum()")[1]
 
@@ -107,7 +74,7 @@ VIEW_SETUP = "x = st.ones(2, 3); t = x.t(); leaf = st.ones(2, 3, requires_grad=T
     "with st.no_grad(): leaf.t().view(6).zero_()", "st.from_numpy(array).expand(2, 3).view(6).zero_()",
     "F.batch_norm(st.eye(6), t.view(6), st.ones(6), training=True)", "t.view(6).unsqueeze_(0).zero_()", "t.view(6).detach_().zero_()",
 ])
-def test_a_write_to_a_view_that_had_to_copy_warns(statements, torch_semantics):
+def test_a_write_to_a_view_that_had_to_copy_warns(statements):
     (warning,) = run(VIEW_SETUP + statements)[1]
     assert "the source of view()" in str(warning.message) and (warning.filename, warning.lineno) == ("program", 2)
 
@@ -118,11 +85,11 @@ def test_a_write_to_a_view_that_had_to_copy_warns(statements, torch_semantics):
     "(x * 2).t().view(6).zero_()", "t.view(6).unsqueeze_(0)", "t[:0].view(0).zero_()", "nn.Parameter(t.view(6)).data.zero_()",
     "t.view(6).set_(st.ones(3)).zero_()",
 ])
-def test_reads_and_harmless_writes_of_views_do_not_warn(statements, torch_semantics):
+def test_reads_and_harmless_writes_of_views_do_not_warn(statements):
     assert run(VIEW_SETUP + statements)[1] == []
 
 
-def test_the_warning_of_a_view_can_be_an_error(torch_semantics):
+def test_the_warning_of_a_view_can_be_an_error():
     x = st.ones(2, 3)
     with warnings.catch_warnings(), pytest.raises(UserWarning, match="the source of view"):
         warnings.simplefilter("error")

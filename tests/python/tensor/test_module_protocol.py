@@ -11,6 +11,7 @@ import pytest
 
 import spiraltorch as st
 from spiraltorch import nn
+from stored_generators import pcg_generator
 
 
 def names(module):
@@ -142,14 +143,14 @@ def test_hooks_see_a_relu_before_its_pooling():
 
 
 @pytest.mark.parametrize("before", [(), (nn.Identity(),), (nn.Dropout(0.0, inplace=True),)], ids=["first", "identity", "dropout"])
-def test_a_relu_before_its_pooling_changes_the_callers_tensor(before, torch_semantics):
+def test_a_relu_before_its_pooling_changes_the_callers_tensor(before):
     """The skip connections of a sliced VGG depend on it."""
     x = st.tensor([[[[-1.0, 2.0], [-3.0, -4.0]]]])
     assert nn.Sequential(*before, nn.ReLU(inplace=True), nn.MaxPool2d(2))(x).item() == 2
     assert x.flatten().tolist() == [0, 2, 0, 0]
 
 
-def test_a_relu_before_its_pooling_changes_what_a_hook_kept(torch_semantics):
+def test_a_relu_before_its_pooling_changes_what_a_hook_kept():
     model, kept = nn.Sequential(nn.BatchNorm2d(1), nn.ReLU(inplace=True), nn.MaxPool2d(2)), []
     model[0].register_forward_hook(lambda module, args, result: kept.append(result))
     model(st.arange(4.0).reshape(1, 1, 2, 2))
@@ -157,7 +158,7 @@ def test_a_relu_before_its_pooling_changes_what_a_hook_kept(torch_semantics):
 
 
 @pytest.mark.parametrize("keeper", ["function", "forward", "_conv_forward", "hook that removes itself"])
-def test_a_relu_before_its_pooling_changes_what_a_patch_kept(keeper, torch_semantics, monkeypatch):
+def test_a_relu_before_its_pooling_changes_what_a_patch_kept(keeper, monkeypatch):
     model, kept = nn.Sequential(nn.Conv2d(1, 1, 1, bias=False), nn.ReLU(inplace=True), nn.MaxPool2d(2)), []
     nn.init.ones_(model[0].weight)
     if keeper == "hook that removes itself":
@@ -178,7 +179,7 @@ def test_a_replaced_forward_keeps_its_place(position, forward, expected, on_clas
     assert model(st.tensor([[[[-1.0, 2.0], [-3.0, -4.0]]]])).item() == expected
 
 
-def test_a_subclass_of_tensor_sees_a_relu_before_its_pooling(torch_semantics):
+def test_a_subclass_of_tensor_sees_a_relu_before_its_pooling():
     class Traced(st.Tensor):
         @classmethod
         def __torch_function__(cls, function, types, args=(), kwargs=None):
@@ -190,7 +191,7 @@ def test_a_subclass_of_tensor_sees_a_relu_before_its_pooling(torch_semantics):
     assert calls.index("relu") < calls.index("max_pool2d")
 
 
-def test_a_mode_that_precedes_the_constructor(both_semantics):
+def test_a_mode_that_precedes_the_constructor():
     class Frozen(nn.Dropout):
         training = False
 
@@ -199,10 +200,10 @@ def test_a_mode_that_precedes_the_constructor(both_semantics):
             self.training = False
             super().__init__()
 
-    assert Frozen().training is Early().training is both_semantics
+    assert Frozen().training is Early().training is True
 
 
-def test_the_mode_can_be_deleted_and_delegated(both_semantics):
+def test_the_mode_can_be_deleted_and_delegated():
     class Wrapper(nn.Module):
         def __getattr__(self, name):
             return super().__getattr__(name) if name == "model" or name.startswith("_") else getattr(self.model, name)
@@ -301,17 +302,13 @@ def test_models_on_the_meta_device():
     assert shared[1].weight is shared[0].weight and shared[1].weight.is_cpu
 
 
-@pytest.mark.parametrize("seeded_as_torch", [False, True])
+@pytest.mark.parametrize("new_generator", [st.Generator, pcg_generator])
 @pytest.mark.parametrize(("name", "arguments"), [("uniform_", ()), ("normal_", ()), ("uniform_", ([0, 1], 2)), ("normal_", ([0, 1], 2)),
                                                  ("trunc_normal_", ()), ("orthogonal_", ()), ("sparse_", (0.5,))])
-def test_initializers_draw_nothing_for_the_meta_device(name, arguments, seeded_as_torch, set_semantics):
-    """A generator keeps its algorithm when the semantics change."""
-    set_semantics(seeded_as_torch)
-    before = (generator := st.Generator()).get_state()
-    for semantics in (False, True):
-        set_semantics(semantics)
-        assert getattr(nn.init, name)(st.empty(2, 2, device="meta"), *arguments, generator=generator).is_meta
-        assert generator.get_state().equal(before)
+def test_initializers_draw_nothing_for_the_meta_device(name, arguments, new_generator):
+    before = (generator := new_generator()).get_state()
+    assert getattr(nn.init, name)(st.empty(2, 2, device="meta"), *arguments, generator=generator).is_meta
+    assert generator.get_state().equal(before)
 
 
 def test_a_lazy_layer_trains_and_loads():
@@ -338,9 +335,12 @@ def test_lists_of_modules():
         nn.Sequential(1)
 
 
-def test_keys_that_release_3_allowed():
-    heads = nn.ModuleDict({"type": nn.Tanh(), "half": nn.ReLU()})
-    assert heads.type is heads["type"] and isinstance(heads.pop("half"), nn.ReLU) and heads.half() is heads
+def test_a_stored_key_may_be_the_name_of_a_method():
+    heads = nn.ModuleDict()
+    with pytest.raises(KeyError, match="already an attribute"):
+        heads["type"] = nn.Tanh()
+    heads._modules["type"] = nn.Tanh()
+    assert isinstance(pickle.loads(pickle.dumps(heads))["type"], nn.Tanh)
 
 
 def test_containers_of_parameters():

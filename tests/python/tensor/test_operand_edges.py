@@ -20,19 +20,18 @@ def test_integers_with_a_list_give_the_dtypes_of_earlier_releases():
     assert described(x // [1, 2]) == described(x - numpy.array([0, 2])) == (st.int64, [2, 2])
 
 
-def test_bools_count_as_integers_in_ranks_quotients_and_powers():
+def test_bools_count_as_integers_in_ranks_and_quotients():
     x = st.tensor([True, False, True])
     for found, expected in [(x.topk(2).values, [1, 1]), (st.topk(x, 1, largest=False).values, [0]), (x.median(), 1), (x // True, [1, 0, 1]),
-                            (x % True, [0, 0, 0]), (x**True, [1, 0, 1])]:
+                            (x % True, [0, 0, 0])]:
         assert described(found) == (st.int64, expected)
 
 
-def test_functions_of_python_operators_return_arrays_for_arrays():
+def test_functions_of_python_operators_return_tensors_for_arrays():
     array = numpy.array([[1.0, 2.0]])
-    for found, expected in [(st.add(array, 1), [[2, 3]]), (st.gt(array, 1), [[False, True]]), (st.mm(array, [1, 1]), [3]),
+    for found, expected in [(st.add(array, 1), [[2, 3]]), (st.gt(array, 1), [[False, True]]), (st.mm(array, array.T), [[5]]),
                             (st.squeeze(array), [1, 2])]:
-        assert type(found) is numpy.ndarray and found.tolist() == expected
-    assert st.neg(3) == -3
+        assert type(found) is st.Tensor and found.tolist() == expected
     assert described(st.mul(array, st.ones(2))) == (st.float32, [[1, 2]])
 
 

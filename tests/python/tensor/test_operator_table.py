@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The forms that the operator table gives each operator, and operators without as_torch(). tests/opinfo checks their values."""
+"""The forms that the operator table gives each operator, and operators beyond PyTorch's samples. tests/opinfo checks their values."""
 import inspect
 import subprocess
 import sys
@@ -10,6 +10,7 @@ from project_paths import ROOT
 
 numpy = pytest.importorskip("numpy")
 import spiraltorch as st  # noqa: E402
+from stored_generators import pcg_generator  # noqa: E402
 
 
 def test_one_declaration_gives_all_forms():
@@ -78,10 +79,9 @@ def test_a_device_number_without_a_gpu_means_the_cpu_as_in_release_3(call):
         assert call().numpy().tolist() == [1]
 
 
-def test_multinomial_names_too_many_samples(set_semantics):
-    set_semantics(False)  # and a new generator, because the default one keeps the algorithm of its last seeding
+def test_multinomial_names_too_many_samples():
     with pytest.raises(ValueError, match="num_samples: is 3, but a row has only 2 positive"):
-        st.multinomial(st.tensor([1.0, 0, 0, 2]), 3, generator=st.Generator())
+        st.multinomial(st.tensor([1.0, 0, 0, 2]), 3, generator=pcg_generator())
 
 
 def test_multinomial_names_the_axes():
@@ -101,17 +101,17 @@ def test_creation_needs_no_temporary_array(create):
 
 
 def test_random_numbers_do_not_depend_on_the_blocks():
-    expected = numpy.random.default_rng(3).standard_normal(200_000).astype("float32")
-    assert numpy.array_equal(st.randn(200_000, generator=st.Generator().manual_seed(3)).numpy(), expected)
+    expected = numpy.random.default_rng(5).standard_normal(200_000).astype("float32")
+    assert numpy.array_equal(st.randn(200_000, generator=pcg_generator()).numpy(), expected)
 
 
-INDICES = [1, slice(None, None, -1), (slice(None), slice(3, 0, -2)), (0, slice(None), [1, 2]), ([1, 0], slice(None), [3, 1]),
+INDICES = [1, slice(None, None, -1), (slice(None), slice(3, 0, -2)), ([1, 0], slice(None), [3, 1]),
            (..., None, -1), (None, [0, 1], None, [2, 0]), ([True, False], 1), (slice(None), numpy.arange(12).reshape(3, 4) % 5 == 0),
            True, [], (), (numpy.array([[0], [1]], "uint8"), [0, 2]), (slice(5, 1), 0)]
 
 
 @pytest.mark.parametrize("index", INDICES, ids=range(len(INDICES)))
-def test_indexing_follows_numpy_by_default(index):
+def test_indexing_agrees_with_numpy(index):
     array = numpy.arange(24.0).reshape(2, 3, 4)
     x = st.tensor(array, requires_grad=True)
     part = x[index]
@@ -132,11 +132,9 @@ def test_bad_indices(index):
     assert not x.any()
 
 
-def test_new_views_are_copies_by_default():
-    x = st.ones(2, 2)
-    for part in (x.diagonal(), x.unfold(0, 1, 1), x.expand(2, 2, 2), x.movedim(0, 1), x.unbind()[0], x.select(1, 0), x.mT):
-        part.zero_()
-    assert x.all()
+def test_integers_are_applied_before_advanced_indices():
+    x = st.arange(24).reshape(2, 3, 4)
+    assert x[0, :, [1, 2]].equal(x[0][:, [1, 2]])
 
 
 def test_scatters_are_differentiable_by_default():

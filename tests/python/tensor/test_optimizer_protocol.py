@@ -80,15 +80,13 @@ def test_a_wrapper_that_never_calls_the_constructor():
     assert train(wrapper, 2) == train(optim.SGD([weight()], 0.1), 2) and wrapper.state_dict()["state"] == {}
 
 
-@pytest.mark.parametrize("as_torch", [False, True])
-def test_a_subclass_of_a_fused_optimizer_keeps_its_own_state(as_torch, set_semantics):
+def test_a_subclass_of_a_fused_optimizer_keeps_its_own_state():
     class Counting(optim.Adam):
         def step(self, closure=None):
             super().step(closure)
             state = self.state[self.param_groups[0]["params"][0]]
             state["count"] = state.get("count", 0) + 1
 
-    set_semantics(as_torch)
     optimizer, calls = Counting([weight()]), []
     optimizer.register_step_post_hook(lambda *_: calls.append(1))
     assert train(optimizer, 3) == train(optim.Adam([weight()]), 3) and len(calls) == 3

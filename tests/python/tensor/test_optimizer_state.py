@@ -27,10 +27,8 @@ def stepped(kind=optim.SGD, **options):
     return weight, optimizer
 
 
-@pytest.mark.parametrize("as_torch", [False, True])
 @pytest.mark.parametrize("name", EDITS)
-def test_an_edit_applies_to_the_next_step_and_to_a_copy(name, as_torch, set_semantics):
-    set_semantics(as_torch)
+def test_an_edit_applies_to_the_next_step_and_to_a_copy(name):
     edit, expected = EDITS[name]
     original = stepped(momentum=0.5)
     edit(original[1].state, original[0])
@@ -40,17 +38,7 @@ def test_an_edit_applies_to_the_next_step_and_to_a_copy(name, as_torch, set_sema
         assert weight.item() == expected
 
 
-def test_state_read_before_a_step_is_a_snapshot():
-    weight, optimizer = stepped(momentum=0.5)
-    before = optimizer.state
-    optimizer.step()
-    assert (before[weight]["momentum_buffer"].item(), optimizer.state[weight]["momentum_buffer"].item()) == (1, 0.5)
-    optimizer.state = before
-    assert optimizer.state[weight]["momentum_buffer"].item() == 1
-
-
-def test_references_stay_current_after_as_torch(set_semantics):
-    set_semantics(True)
+def test_references_stay_current():
     weight, optimizer = stepped(momentum=0.5)
     buffer = optimizer.state[weight]["momentum_buffer"]
     optimizer.step()

@@ -111,7 +111,6 @@ CHANGES = {
 
 
 @pytest.mark.parametrize("change", CHANGES)
-@pytest.mark.usefixtures("both_semantics")
 def test_nothing_is_reused_after_a_change(change, run):
     model = small()
     before = run(model, PROMPT)[1]

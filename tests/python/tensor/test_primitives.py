@@ -109,10 +109,10 @@ def test_integers_wrap_around(dtype):
 @pytest.mark.parametrize("a, b, expected", [
     ("int8", "uint8", "int16"), ("bool", "int32", "int32"), ("int64", "float16", "float16"), ("float64", "complex64", "complex128"),
     ("uint8", 10, "uint8"), ("bool", 1, "int64"), ("bool", True, "bool"), ("int32", 2.5, "float32"), ("float16", 2.5, "float16"),
-    ("float64", 1j, "complex128"), ("int8", 1j, "complex64"), ("float32", numpy.array(1.0), "float64"),
+    ("float64", 1j, "complex128"), ("int8", 1j, "complex64"), ("float32", numpy.array(1.0), "float32"),
     ("int8", numpy.array(1.0), "float64"), ("int8", numpy.array(1), "int8"), ("float32", numpy.array(1j), "complex64")])
 def test_promotion(a, b, expected):
-    """These are PyTorch's rules, except that a 0-d float64 tensor promotes float32 until as_torch() is called."""
+    """These are PyTorch's rules."""
     a, b = (numpy.ones(2, each) if isinstance(each, str) else each for each in (a, b))
     assert apply("mul", a, b)._code == apply("mul", b, a)._code == engine.result_type(wrap(a), wrap(b)) == CODES[expected]
 

@@ -11,7 +11,7 @@ import spiraltorch as st
 @pytest.mark.parametrize("dtype", ["float32", "float64", "bfloat16"])
 @pytest.mark.parametrize("method", ["linear", "midpoint", "nearest", "hazen"])
 @pytest.mark.parametrize("rule", ["propagate", "omit"])
-def test_tracking_changes_no_bit(both_semantics, dtype, method, rule):
+def test_tracking_changes_no_bit(dtype, method, rule):
     data = numpy.random.default_rng(0).standard_normal((40, 6))
     data[::3, 0], data[:, 1], data[:30, 2], data[:, 3] = nan, nan, inf, -0.0
     x, q = st.tensor(data).to(dtype), st.tensor([0.24, 0.9, 0, 0.37], requires_grad=method != "hazen")
@@ -36,7 +36,7 @@ def test_first_and_second_derivatives(length):
         assert st.autograd.gradcheck(function, (x, q)) and st.autograd.gradgradcheck(function, (x, q))
 
 
-def test_the_input_and_the_result_may_be_changed_in_place(both_semantics):
+def test_the_input_and_the_result_may_be_changed_in_place():
     x = st.tensor([3.0, 1, 2], requires_grad=True)
     y = x * 1
     found = y.quantile(0.5)
@@ -60,7 +60,7 @@ def test_a_later_function_may_give_no_gradient():
     assert x.grad.tolist() == [0, 0.5, 0.5]
 
 
-def test_the_columns_of_a_leaf_may_share_their_memory(both_semantics):
+def test_the_columns_of_a_leaf_may_share_their_memory():
     x = st.tensor([3.0, 1, 2]).as_strided((3, 2), (1, 0)).data.requires_grad_()
     x.quantile(0.25, 0).backward(st.tensor([2.0, 20]))
     assert x.grad.tolist() == [[0, 0], [1, 10], [1, 10]]

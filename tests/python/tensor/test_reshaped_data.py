@@ -4,8 +4,6 @@ import pytest
 
 import spiraltorch as st
 
-pytestmark = pytest.mark.usefixtures("torch_semantics")
-
 
 def trained():
     """Return a parameter of ones after one step, with a gradient of ones, and its optimizer."""
@@ -61,11 +59,3 @@ def test_the_gradient_of_an_offloaded_parameter_can_be_changed(statements, expec
     exec(statements, {"pytest": pytest, "st": st, "p": p})
     p.data = elements
     assert p.grad.flatten().tolist() == pytest.approx([expected] * 12)
-
-
-def test_the_legacy_mode_drops_the_gradient(set_semantics):
-    set_semantics(False)
-    p, optimizer = trained()
-    p.data = p.data[:2]
-    optimizer.step()
-    assert p.grad is None and set(p.flatten().tolist()) == {1}

@@ -92,9 +92,8 @@ def test_other_names_of_a_layer_allow_only_that_layer(module):
                 load(f"c{name}\n.".encode())
 
 
-def test_a_subclass_of_tensor_whose_state_is_none(torch_semantics, monkeypatch):
+def test_a_subclass_of_tensor_whose_state_is_none(monkeypatch):
     """Since Python 3.11, PyTorch stores that for a tensor without attributes, such as an Image or a Mask of torchvision."""
-    # A class from the legacy mode would be saved as a plain tensor.
     mask = type("Mask", (st.Tensor,), {"__module__": __name__, "__getstate__": lambda self: None})
     monkeypatch.setitem(globals(), "Mask", mask)
     file = io.BytesIO()

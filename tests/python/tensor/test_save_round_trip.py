@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""What save writes, load returns with equal keys and values; anything else is rejected before a byte is written."""
+"""What save writes, load returns with equal keys and values, if need be as a trusted file; anything else is rejected before a byte is written."""
 import collections
 import enum
 import io
@@ -25,7 +25,7 @@ BAD_VALUES = [object(), np.zeros(1), np.timedelta64(5, "ns"), np.datetime64("202
 
 
 class Generator:
-    """Random objects. is_bad says whether the last one has a part that no format holds."""
+    """Random objects. is_bad says whether the last one has a part that load rejects by default."""
 
     def __init__(self, seed):
         self.random, self.is_bad = random.Random(seed), False
@@ -55,7 +55,7 @@ class Generator:
         return made
 
     def value(self, depth):
-        if self.random.random() < 0.01:
+        if self.random.random() < 0.015:
             return self.bad(BAD_VALUES)
         count = range(self.random.randrange(4))
         if self.random.random() < 0.02:
@@ -113,19 +113,28 @@ def test_random_objects(seed, tmp_path):
         is_flat = isinstance(saved, dict) and all(isinstance(each, st.Tensor) for each in saved.values())
         format = generator.random.choice(["pt", "safetensors", "npz"]) if is_flat or number % 20 == 1 else "pt"
         format, file = (None, tmp_path / f"{number}.pt") if number % 25 == 0 else (format, io.BytesIO())
-        if generator.is_bad or not fits(saved, format):
+        if generator.is_bad and format in (None, "pt"):
+            outcomes["not plain"] += 1
+            try:
+                st.save(saved, file, format=format)
+            except ValueError as error:
+                assert "keys and set elements cannot have" in str(error) and (not file.exists() if format is None else file.getvalue() == b"")
+                continue
+            assert type(st.load(file if format is None else io.BytesIO(file.getvalue()), weights_only=False)) is type(saved)
+            continue
+        if not fits(saved, format):
             with pytest.raises((TypeError, ValueError), match="^save: "):
                 st.save(saved, file, format=format)
-            assert not file.exists() if format is None else file.getvalue() == b""
+            assert file.getvalue() == b""
             outcomes["rejected"] += 1
             continue
         st.save(saved, file, format=format)
-        has_plain_names = format != "pt" and fits(saved, format or "safetensors")  # a device is a subclass of str
+        has_plain_names = format not in (None, "pt")  # a device is a subclass of str
         expected = {str(key): each for key, each in saved.items()} if has_plain_names else saved
         loaded = st.load(file if format is None else io.BytesIO(file.getvalue()))
         assert canonical(loaded) == canonical(expected), (number, format)
         outcomes[format] += 1
-    assert len(outcomes) == 5 and min(outcomes.values()) > 50, outcomes
+    assert len(outcomes) == 6 and min(outcomes.values()) > 50, outcomes
 
 
 @pytest.mark.parametrize("keys", [[0, 1], [1, "1"], ["__metadata__", "w"], [None, ("a", 2)], ["\udc80"]], ids=ascii)

@@ -33,7 +33,6 @@ def test_special_values_stay_in_their_column():
     assert numpy.isnan(found[:, :4]).all() and found[:, 4].tolist() == [0, 0.5, 0.5] and (found[:, 5:] == numpy.float32(1 / 3)).all()
 
 
-@pytest.mark.usefixtures("both_semantics")
 def test_views_and_empty_tensors():
     numbers = numpy.random.default_rng(2).standard_normal((2, 40, 6)).astype("float32")
     for view in (lambda a: a.swapaxes(1, 2)), (lambda a: a[:, ::2].swapaxes(0, 2)), (lambda a: a[:, :, 1:].swapaxes(1, 2)[:, ::2]):
@@ -41,7 +40,6 @@ def test_views_and_empty_tensors():
     assert st.zeros(0, 3, 20).softmax(1).shape == (0, 3, 20) and st.zeros(2, 0, 20).softmax(1).shape == (2, 0, 20)
 
 
-@pytest.mark.usefixtures("both_semantics")
 @pytest.mark.parametrize("shape", [(2, 8, 7, 73), (2, 8, 16, 32), (80, 7, 15)])
 def test_the_cross_entropy_of_a_segmentation(shape):
     rng = numpy.random.default_rng(3)
@@ -56,7 +54,6 @@ def test_the_cross_entropy_of_a_segmentation(shape):
         st.nn.functional.cross_entropy(x, st.tensor(labels + 1))
 
 
-@pytest.mark.usefixtures("both_semantics")
 @pytest.mark.parametrize("side", [4, 64])
 @pytest.mark.parametrize("logits", [[0, numpy.nan], [0, numpy.inf], [-numpy.inf, -numpy.inf], [-numpy.inf, 0]])
 def test_an_ignored_pixel_has_no_gradient_whatever_its_logits(side, logits):

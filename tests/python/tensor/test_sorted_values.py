@@ -6,7 +6,6 @@ numpy = pytest.importorskip("numpy")
 st = pytest.importorskip("spiraltorch")
 
 
-@pytest.mark.usefixtures("both_semantics")
 @pytest.mark.parametrize("descending", [False, True])
 @pytest.mark.parametrize("dim", [0, 1, 2])
 def test_bits_and_gradient(dim, descending):

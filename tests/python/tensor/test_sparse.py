@@ -97,7 +97,7 @@ def test_errors(error, message, call):
 
 
 @pytest.mark.parametrize("alias", [lambda x: x, lambda x: x.data, lambda x: x.numpy()], ids=["itself", "data", "array"])
-def test_a_product_follows_writes_to_the_indices(alias, both_semantics):
+def test_a_product_follows_writes_to_the_indices(alias):
     a = st.sparse_coo_tensor([[0, 1], [0, 1]], [1.0, 2.0])
     assert (a @ st.eye(2)).tolist() == [[1, 0], [0, 2]]
     alias(a._indices())[0, 0] = 1

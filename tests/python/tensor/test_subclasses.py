@@ -12,7 +12,7 @@ from spiraltorch._tensor.subclasses import DisableTorchFunctionSubclass  # noqa:
 
 
 @pytest.fixture
-def Tagged(torch_semantics):
+def Tagged():
     class Tagged(torch.Tensor):
         pass
 
@@ -49,7 +49,7 @@ def test_the_meta_device(Tagged):
     assert not isinstance(x.as_subclass(torch.Tensor), Tagged)
 
 
-def test_a_handler_sees_each_call_once(torch_semantics):
+def test_a_handler_sees_each_call_once():
     calls = []
 
     class Logged(torch.Tensor):
@@ -100,7 +100,7 @@ def test_a_function_of_a_library_can_be_intercepted(Tagged):
     assert type(count(Tagged([1.0]))) is Tagged and count(torch.ones(3)).item() == 3
 
 
-def test_parameters_intercept_only_with_a_handler(torch_semantics):
+def test_parameters_intercept_only_with_a_handler():
     class Quiet(nn.Parameter):
         pass
 
@@ -113,23 +113,14 @@ def test_parameters_intercept_only_with_a_handler(torch_semantics):
     assert type(Quiet(torch.ones(1)) + 1) is torch.Tensor and (Doubling(torch.ones(1)) + 1).item() == 4
 
 
-def test_legacy_subclasses_give_plain_tensors(set_semantics):
-    set_semantics(False)
-
-    class Old(torch.Tensor):
-        pass
-
-    assert type(Old([1.0])) is torch.Tensor and type(torch.ones(1).as_subclass(Old) + 1) is torch.Tensor
-
-
-def test_a_new_parameter_has_no_attributes(both_semantics):
+def test_a_new_parameter_has_no_attributes():
     """accelerate's init_empty_weights passes them to the constructor."""
     for parameter in nn.Parameter(torch.ones(2)), nn.Linear(2, 2).weight:
         moved = type(parameter)(parameter.to("meta"), **vars(parameter), requires_grad=False)
         assert vars(parameter) == {} and moved.is_meta and isinstance(moved, nn.Parameter) and not moved.requires_grad
 
 
-def test_swap_tensors(both_semantics):
+def test_swap_tensors():
     a, b = nn.Parameter(torch.ones(2)), torch.arange(3)
     a.sum().backward()
     a.note = "a"

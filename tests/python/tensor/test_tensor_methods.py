@@ -4,6 +4,7 @@ import numpy
 import pytest
 
 import spiraltorch as torch
+from stored_generators import pcg_generator
 
 
 def test_what_is_written_in_place_must_fit():
@@ -96,9 +97,9 @@ def test_rand_stays_below_one(monkeypatch):
         def random(self, size):
             return numpy.full(size, 1 - 2.0**-53)
 
-    torch.manual_seed(0)
-    monkeypatch.setattr(random.source_of(), "numbers", Ones())
-    assert torch.rand(1).item() < 1 and torch.rand(1, dtype=torch.double).item() == 1 - 2.0**-53
+    generator = pcg_generator()
+    monkeypatch.setattr(random.source_of(generator), "numbers", Ones())
+    assert torch.rand(1, generator=generator).item() < 1 and torch.rand(1, dtype=torch.double, generator=generator).item() == 1 - 2.0**-53
 
 
 def test_indices_are_drawn_by_their_weights():
@@ -135,6 +136,6 @@ def test_classes_are_drawn_by_their_weights():
 def test_max_takes_another_tensor_or_an_axis():
     x = torch.tensor([-1.0, 5.0])
     assert x.max(torch.tensor(0.0)).tolist() == [0, 5] and x.min(torch.zeros(2)).tolist() == [-1, 0]
-    assert x.max(torch.tensor(0)).indices.item() == 1
+    assert x.max(torch.tensor(0)).tolist() == [0, 5] and x.max(0).indices.item() == 1
     with pytest.raises(TypeError, match="neither dim nor keepdim"):
         x.max(0, other=x)

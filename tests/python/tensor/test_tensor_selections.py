@@ -21,7 +21,7 @@ SELECTIONS = {
     "bottomk2d": lambda x: torch.bottomk2d(x[1], 2, sorted=False),
     "band": lambda x: torch.band_compact(x, -0.5, 0.7, 1),
     "median": lambda x: (torch.median(x),),
-    "median, axis 1": lambda x: (torch.median(x, 1, keepdim=True),),
+    "median, axis 1": lambda x: (torch.median(x, 1, keepdim=True, method="higher"),),
     "quantile": lambda x: (torch.quantile(x, 0.3, axis=0),),
     "quantiles": lambda x: (torch.quantile(x, [0.3, 0.5, 1], 1, method="hazen", keepdims=True),),
     "trimmed_mean": lambda x: (torch.trimmed_mean(x, 0.2, 1),),
@@ -66,9 +66,9 @@ def test_arrays_stay_arrays():
 def test_rows_with_nan():
     data = numpy.array([[1.0, 2, 3], [1, numpy.nan, 3]])
     x = torch.tensor(data, requires_grad=True)
-    for found in (torch.median(x, 1), torch.trimmed_mean(x, 0.1, 1)):
+    for found, gradient in (torch.median(x, 1).values, [0, 1, 0]), (torch.trimmed_mean(x, 0.1, 1), [0, 0, 0]):
         numpy.testing.assert_array_equal(found.detach().numpy(), [2, numpy.nan])
-        assert torch.autograd.grad(found.sum(), x)[0][1].tolist() == [0, 0, 0]
+        assert torch.autograd.grad(found.sum(), x)[0][1].tolist() == gradient
     with pytest.raises(ValueError, match="not differentiable for rows with NaN"):
         torch.trimmed_mean(x, 0.1, 1, nan="omit")
     assert torch.median(x, 1, nan="omit").tolist() == [2, 1]

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The lowest layer of the package: dtypes, devices, the gradient mode, the PyTorch mode, and small helpers."""
+"""The lowest layer of the package: dtypes, devices, the gradient mode, ``as_torch``, and small helpers."""

@@ -34,7 +34,7 @@ def set_module(module: str, *objects: object) -> None:
 
 
 def keep_old_module(module: str, *objects: object) -> None:
-    """Keep the old path of helpers that pickles name but that have no public name, so that earlier releases read new pickles too.
+    """Give helpers that pickles name, but that have no public name, the path that stored pickles already have.
 
     The path is entered in sys.modules at once, or cloudpickle would take the helpers for unimportable and serialize their code.
     """

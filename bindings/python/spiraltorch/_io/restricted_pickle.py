@@ -30,7 +30,6 @@ _MAX_GIVEN_A_BYTE = 16  # items passed to makers per input byte: two bytes suffi
 _REFERENCES = frozenset("BINGET LONG_BINGET GET NONE NEWTRUE NEWFALSE BININT1 EMPTY_TUPLE".split())  # these push an existing object
 _ENTRY_BYTES = 80  # for a mark, an entry of the memo, or a container's entry in reject_parts
 SAFE_GLOBALS: dict[str, object] = {}  # by name; see spiraltorch.serialization
-_HINT = ". If you trust the file, weights_only=False loads it, and runs its code, unless TORCH_FORCE_WEIGHTS_ONLY_LOAD is set"
 
 
 class NotAllowedError(ValueError, pickle.UnpicklingError):
@@ -105,7 +104,7 @@ _STANDARD: dict[str, typing.Callable[..., typing.Any]] = {
 
 
 def _own_object(module: str, name: str) -> object:
-    """Return what an imported module of this package has under PyTorch's name or that of an earlier release, or None."""
+    """Return what an imported module of this package has under PyTorch's name or a path of stored pickles, or None."""
     package, _, path = module.partition(".")
     if package not in ("torch", "spiraltorch"):
         return None
@@ -175,7 +174,8 @@ class _Machine:
         reject_other_tensors(whole)
         raise NotAllowedError(f"names {whole!r:.100}, but only tensors, numbers, strings and containers of them are loaded: nothing in "
                               "a file is run. Save only these types, such as model.state_dict() instead of a model, or allow the name "
-                              "with serialization.safe_globals" + _HINT)
+                              "with serialization.safe_globals. If you trust the file, weights_only=False loads it, and runs its code, "
+                              "unless TORCH_FORCE_WEIGHTS_ONLY_LOAD is set")
 
     def call(self, maker: typing.Any, arguments: typing.Any, only_allocates: bool) -> typing.Any:
         if id(maker) in self.safe and type(arguments) is tuple:

@@ -170,16 +170,12 @@ def region(x: Tensor, parts: _Index) -> Tensor:
     return view._flip(tuple(reversed_axes)) if reversed_axes else view
 
 
-def _permuted(x: Tensor, order: list[int]) -> Tensor:
-    return x.permute(order)
-
-
 def _adjacent(x: Tensor, advanced: _Advanced) -> tuple[Tensor, int, tuple[Tensor, ...]]:
     """Return the arguments of take and put. If the indexed axes are not adjacent, they become the first axes of a view."""
     axes, indices = list(advanced), tuple(advanced.values())
     if axes[-1] - axes[0] < len(axes):
         return x, axes[0], indices
-    return _permuted(x, axes + [axis for axis in range(len(x._shape)) if axis not in advanced]), 0, indices
+    return x.permute(axes + [axis for axis in range(len(x._shape)) if axis not in advanced]), 0, indices
 
 
 # ---- reading and writing ------------------------------------------------------------------------------------------------
@@ -197,10 +193,7 @@ def read(x: Tensor, index: object) -> Tensor:
             return _engine.take(x, 0, (index,))
         if _is_mask_of(x, index):
             return _engine.take(x.flatten(), 0, (_engine.nonzero(index.flatten()).flatten(),))
-    return _read_parts(x, index)
 
-
-def _read_parts(x: Tensor, index: object) -> Tensor:
     try:
         basic, advanced = _parse(x, index)
     except TypeError:
@@ -302,11 +295,6 @@ def write(x: Tensor, index: object, value: object) -> None:
     if x.requires_grad and x.is_leaf and _engine.is_recording():
         raise RuntimeError("writing to elements of a tensor that requires a gradient; do it under no_grad()")
     put(x, index, value, _SET)
-
-
-def copy_into(x: Tensor, source: object) -> None:
-    """Implement the general case of ``x.copy_(source)``."""
-    write(x, (), source)
 
 
 def write_untracked(x: Tensor, index: object, value: object) -> None:

@@ -42,9 +42,7 @@ def rows_of(x: Tensor, dim: int | None) -> Tensor:
     if dim % x.ndim == x.ndim - 1:
         return x
     order = [*(axis for axis in range(x.ndim) if axis != dim % x.ndim), dim]
-    if tracks_grad(x):  # the gradient of _as_strided needs the CPU, and merges elements that share their memory
-        return x.permute(*order)
-    return indexing._permuted(x._share(), order)  # without PyTorch's semantics, permute would copy
+    return x.permute(order)
 
 
 def _places(q: list[float], method: str, length: int) -> tuple[list[int], list[float]]:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""What a ``Generator`` draws from: twister.py has PyTorch's numbers, and pcg.py those of releases up to 0.3.0.
+"""What a ``Generator`` draws from: twister.py has PyTorch's numbers, and pcg.py those of stored PCG64 states.
 
-A stored state selects its own source, so both work with either semantics. The operators in random.py check the arguments.
+A stored state selects its own source. The operators in random.py check the arguments.
 """
 from __future__ import annotations
 

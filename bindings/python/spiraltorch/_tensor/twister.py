@@ -65,7 +65,7 @@ def _refill(x: Tensor, fill: typing.Callable[[Tensor], object]) -> Tensor:
 
 
 def _has_axes(*parameters: typing.Any) -> bool:
-    """Whether a parameter is an array. PyTorch takes only numbers, but earlier releases broadcast arrays."""
+    """Whether a parameter is an array. PyTorch takes only numbers; here, an array is broadcast."""
     return any(getattr(each, "ndim", 0) for each in parameters)
 
 
@@ -89,7 +89,7 @@ class Twister:
 
     @classmethod
     def restored(cls, given: Array) -> Twister | None:
-        """Return the source with this result of ``state``, or None for any other array. The legacy ``load`` widens it to int64."""
+        """Return the source with this result of ``state``, or None for any other array. A stored state may have been widened to int64."""
         if given.shape != (_STORED.itemsize,) or given.dtype not in ("uint8", "int64") or (given != given.astype("uint8")).any():
             return None
         stored = numpy.frombuffer(given.astype("uint8").tobytes(), _STORED)[0]

@@ -174,8 +174,7 @@ def all_reduce(tensor: Tensor, op: ReduceOp | None = None, group: object = None,
     """Overwrite `tensor` with the elementwise reduction over all ranks. `op` defaults to ``ReduceOp.SUM``.
 
     The result is bit-identical on all ranks. MIN and MAX give NaN if any rank has one, and order -0 below +0. 16-bit floats are reduced in
-    float32. Raises TypeError if the dtype does not support `op`. In the legacy mode, slices and ``grad`` are copies, so assign them
-    back afterward.
+    float32. Raises TypeError if the dtype does not support `op`.
     """
     if (world := _communicator(group)) is not None:
         op = ReduceOp.SUM if op is None else op

@@ -178,10 +178,8 @@ class StudentT(_LocationScale):
 
     def rsample(self, sample_shape: Shape = ()) -> Tensor:
         noise = _standard_normal(self._extended_shape(sample_shape), self.df.dtype, self.df.device)
-        return self._st_deviation(sample_shape) * noise + self.loc
-
-    def _st_deviation(self, sample_shape: Shape) -> Tensor:
-        return self.scale * Gamma(self.df / 2, self.df / 2, validate_args=False).rsample(sample_shape).rsqrt()
+        deviation = self.scale * Gamma(self.df / 2, self.df / 2, validate_args=False).rsample(sample_shape).rsqrt()
+        return deviation * noise + self.loc
 
     def log_prob(self, value: Tensor) -> Tensor:
         return -(self.df + 1) / 2 * (self._standardized(value).square() / self.df).log1p() - self._log_normalizer()

@@ -32,12 +32,6 @@ def _filled(tensor: Tensor, numbers: typing.Any) -> Tensor:
     return tensor
 
 
-def _sampled(tensor: Tensor, is_normal: bool, a: float, b: float, generator: _Generator) -> Tensor:
-    """Fill `tensor` as its method ``normal_`` or ``uniform_`` does."""
-    with no_grad():
-        return tensor.normal_(a, b, generator=generator) if is_normal else tensor.uniform_(a, b, generator=generator)
-
-
 def _has_axes(*arguments: typing.Any) -> bool:
     """Return whether an argument is an array or a sequence, which is broadcast to the tensor's shape."""
     return any(not isinstance(argument, (int, float)) and numpy.ndim(argument) > 0 for argument in arguments)
@@ -64,7 +58,8 @@ def uniform_(tensor: Tensor, a: float = 0.0, b: float = 1.0, generator: _Generat
         return tensor if tensor.is_meta else _filled(tensor, source_of(generator).numpy_rng().uniform(a, b, tensor.shape))
     if not 0 <= float(b) - float(a) < math.inf:
         raise ValueError(f"the bounds {a} and {b} must be finite and in ascending order")
-    return _sampled(tensor, False, float(a), float(b), generator)
+    with no_grad():
+        return tensor.uniform_(float(a), float(b), generator=generator)
 
 
 def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, generator: _Generator = None) -> Tensor:
@@ -73,7 +68,8 @@ def normal_(tensor: Tensor, mean: float = 0.0, std: float = 1.0, generator: _Gen
         return tensor if tensor.is_meta else _filled(tensor, source_of(generator).numpy_rng().normal(mean, std, tensor.shape))
     if std < 0:
         raise ValueError(f"std: {std}; it must not be negative")
-    return _sampled(tensor, True, float(mean), float(std), generator)
+    with no_grad():
+        return tensor.normal_(float(mean), float(std), generator=generator)
 
 
 def _by_rejection(tensor: Tensor, mean: float, std: float, a: float, b: float, share: float, generator: _Generator) -> Tensor | None:
@@ -139,10 +135,9 @@ def sparse_(tensor: Tensor, sparsity: float, std: float = 0.01, generator: _Gene
     """Fill a matrix with normal samples, except for zeros in the fraction `sparsity` of each column (Martens, 2010). Returns it."""
     if tensor.ndim != 2:
         raise ValueError(f"tensor: has {tensor.ndim} axes; expected a matrix")
-    return tensor if tensor.is_meta else _sparse(tensor, math.ceil(sparsity * tensor.shape[0]), std, generator)
-
-
-def _sparse(tensor: Tensor, zeros: int, std: float, generator: _Generator) -> Tensor:
+    if tensor.is_meta:
+        return tensor
+    zeros = math.ceil(sparsity * tensor.shape[0])
     weights = normal_(_empty(tensor._shape, tensor.dtype), 0, std, generator)
     for column in weights._stored().T:
         column[source_of(generator).permutation(len(column))[:zeros]] = 0
@@ -196,11 +191,6 @@ def kaiming_normal_(tensor: Tensor, a: float = 0, mode: str = "fan_in", nonlinea
     return normal_(tensor, 0, _kaiming(tensor, a, mode, nonlinearity), generator)
 
 
-def _tall_normal_matrix(like: Tensor, rows: int, cols: int, generator: _Generator) -> typing.Any:
-    matrix = source_of(generator).normal((rows, cols), like.dtype).double().numpy()
-    return matrix if rows >= cols else matrix.T
-
-
 def orthogonal_(tensor: Tensor, gain: float = 1, generator: _Generator = None) -> Tensor:
     """Fill `tensor` with a random orthogonal matrix times `gain` (Saxe et al., 2013).
 
@@ -211,7 +201,8 @@ def orthogonal_(tensor: Tensor, gain: float = 1, generator: _Generator = None) -
     if tensor.is_meta:
         return tensor
     rows, cols = tensor.shape[0], math.prod(tensor.shape[1:])
-    basis, upper = numpy.linalg.qr(_tall_normal_matrix(tensor, rows, cols, generator))
+    matrix = source_of(generator).normal((rows, cols), tensor.dtype).double().numpy()
+    basis, upper = numpy.linalg.qr(matrix if rows >= cols else matrix.T)
     basis = basis * numpy.sign(numpy.diag(upper))  # makes the distribution uniform (Haar measure)
     return _filled(tensor, gain * (basis if rows >= cols else basis.T).reshape(tensor.shape))
 

@@ -20,8 +20,6 @@ __all__ = ["LazyBatchNorm1d", "LazyBatchNorm2d", "LazyBatchNorm3d", "LazyConv1d"
            "LazyConvTranspose2d", "LazyConvTranspose3d", "LazyInstanceNorm1d", "LazyInstanceNorm2d", "LazyInstanceNorm3d", "LazyLinear",
            "LazyModuleMixin"]
 
-_without_draws: typing.Callable[[], typing.ContextManager[object]] = unset_parameters
-
 
 class LazyModuleMixin(Module):
     """The first base class of a lazy module, which holds uninitialized parameters and defines ``initialize_parameters``.
@@ -68,7 +66,7 @@ class _LazyLayer(LazyModuleMixin):
     """A layer that is constructed for zero input features, and whose tensors are then replaced."""
 
     def __init__(self, *args: typing.Any, **kwargs: typing.Any) -> None:
-        with _without_draws():
+        with unset_parameters():
             super().__init__(*args, **kwargs)
         for name, tensor in saved_tensors(self).items():
             if tensor.ndim:

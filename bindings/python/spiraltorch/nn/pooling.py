@@ -48,8 +48,6 @@ class MaxPool1d(_MaxPoolNd):
 class MaxPool2d(_MaxPoolNd):
     """Max-pool the last two axes. See ``functional.max_pool2d``."""
 
-    size: Sizes
-
     def forward(self, x: Tensor) -> typing.Any:
         return F.max_pool2d(x, self.kernel_size, self.stride, self.padding, self.dilation, ceil_mode=self.ceil_mode,
                             return_indices=self.return_indices)

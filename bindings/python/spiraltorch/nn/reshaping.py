@@ -21,9 +21,6 @@ __all__ = [
 class Flatten(Module):
     """Merge the axes from `start_dim` through `end_dim` into one. By default, only the batch axis is kept separate."""
 
-    first: int
-    last: int
-
     def __init__(self, start_dim: int = 1, end_dim: int = -1) -> None:
         super().__init__()
         self.start_dim, self.end_dim = start_dim, end_dim

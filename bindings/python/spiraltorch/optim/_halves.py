@@ -21,12 +21,12 @@ class _WideningOptimizer:
         self.get_state, self.get_steps = self._engine.get_state, self._engine.get_steps
         self.set_state, self.share_state = self._engine.set_state, self._engine.share_state
 
-    def step(self, options: Options, has_exact_decay: bool) -> None:
+    def step(self, options: Options) -> None:
         for own, wide in self._pairs:
             wide.data, wide.grad = own.data.float(), None
             if (gradient := own._st_own_grad()) is not None:
                 wide._assign_gradient(gradient.float())
-        self._engine.step(options, has_exact_decay)
+        self._engine.step(options)
         for own, wide in self._pairs:
             if own._st_own_grad() is not None:
                 own._write(Ellipsis, wide.data)

@@ -151,7 +151,6 @@ static PyObject *reduce(st_py_state *state, const st_py_job *work, const st_py_a
     if (made != NULL && !is_empty && run(state, work, x, reduction.axes, results) < 0) Py_CLEAR(made);
     if (made == NULL) return NULL;
     if (!st_py_is_tensor(state, x->object)) return st_py_array_finish(state, like, made, dims);
-    /* Without PyTorch's semantics, from_dlpack would widen the dtype, and make a copy that warns of writes. */
     PyObject *tensor = st_py_forward(ST_PY_TENSOR_SELECTION, "_statistic", (PyObject *[]){made, x->object}, 2, NULL);
     Py_DECREF(made);
     return tensor;

@@ -127,14 +127,13 @@ PyObject *st_py_value_differentiate_since(PyObject *self, PyObject *arguments) {
     source_list sources = {.state = st_py_own(self)->state};
     st_py_call call;
     PyObject *start;
-    int propagates, gives_zeros;
-    if (!PyArg_ParseTuple(arguments, "O!pp:_differentiate_since", sources.state->value, &start, &propagates, &gives_zeros) ||
+    int propagates;
+    if (!PyArg_ParseTuple(arguments, "O!p:_differentiate_since", sources.state->value, &start, &propagates) ||
         (sources.list = PyList_New(0)) == NULL)
         return NULL;
     st_value *const values[] = {st_py_own(self)->value, st_py_own(start)->value};
     st_py_begin(&call, sources.state, 2, values, propagates && sources.state->has_long_calls ? INT64_MAX : 0); /* the tape exists */
     st_tape_set_retaining(call.tape, 0);
-    st_tape_set_zero_derivatives(call.tape, gives_zeros);
     if (st_py_end_with(&call, st_value_differentiate_since(values[0], values[1], propagates, append_source, &sources)) < 0)
         Py_CLEAR(sources.list);
     return sources.list;

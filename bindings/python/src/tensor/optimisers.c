@@ -124,17 +124,17 @@ static void optimiser_dealloc(PyObject *self) {
     Py_DECREF(type);
 }
 
-/* step(options, has_exact_decay) */
+/* step(options) */
 static PyObject *optimiser_step(PyObject *self, PyObject *const *arguments, Py_ssize_t count) {
     optimiser_object *optimiser = (optimiser_object *)self;
     st_optimiser_options options;
     st_py_call call;
-    if (count != 2 || !PyTuple_Check(arguments[0])) return PyErr_Format(PyExc_TypeError, "step: expected a tuple of options, and a flag");
+    if (count != 1 || !PyTuple_Check(arguments[0])) return PyErr_Format(PyExc_TypeError, "step: expected a tuple of options");
     if (!read_options(arguments[0], &options) || lock(optimiser) < 0) return NULL;
 
     st_py_begin(&call, optimiser->state, 0, NULL, optimiser->elements); /* the tape exists, so this succeeds */
     st_status status = st_optimiser_set_options(optimiser->optimiser, &options);
-    if (status == ST_OK) status = st_optimiser_set_exact_decay(optimiser->optimiser, arguments[1] == Py_True);
+    if (status == ST_OK) status = st_optimiser_set_exact_decay(optimiser->optimiser, 1);
     if (status == ST_OK) status = st_optimiser_step_and_keep(optimiser->optimiser);
 
     PyThread_release_lock(optimiser->lock);
@@ -231,7 +231,7 @@ static PyObject *optimiser_get_steps(PyObject *self, PyObject *index) {
 PyTypeObject *st_py_optimiser_type(PyObject *module) {
     static PyMethodDef methods[] = {
         {"step", (PyCFunction)(void (*)(void))optimiser_step, METH_FASTCALL,
-         "Update the tensors from their gradients, with the given options and st_optimiser_set_exact_decay."},
+         "Update the tensors from their gradients, with the given options."},
         {"get_state", optimiser_get_state, METH_O, "Return a tensor's optimizer state: step count, first and second moment."},
         {"set_state", optimiser_set_state, METH_VARARGS, "Set a tensor's optimizer state from a copy of the arguments."},
         {"share_state", optimiser_share_state, METH_VARARGS, "Like set_state, but keep the state in the arguments' memory."},

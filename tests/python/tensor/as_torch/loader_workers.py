@@ -22,7 +22,7 @@ class Rows(Dataset):
         with self.total.get_lock():
             self.total.value += 1
         row = self.rows[index]
-        row += 1  # a view, if the worker has PyTorch's semantics
+        row += 1  # a view
         return self.rows[index]
 
 

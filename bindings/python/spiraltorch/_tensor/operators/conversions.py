@@ -176,7 +176,7 @@ def copy_(x: Tensor, source: object, non_blocking: bool = False) -> Tensor:
     if isinstance(source, Tensor) and source._device == x._device and not (x.requires_grad or source.requires_grad) \
             and _overwrite(x, source):
         return x
-    indexing.copy_into(x, source)
+    indexing.write(x, (), source)
     return x
 
 

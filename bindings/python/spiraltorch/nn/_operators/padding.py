@@ -70,11 +70,11 @@ class _BorderPadding(Function):
         result = ops._empty((*x._shape[:x.ndim - len(margins)], *(x._shape[axis] + sum(pair) for axis, pair in axes)), x.dtype)
         views = [result]  # each without the padding of one more axis
         for axis, before, size, _ in ctx.axes:
-            views.append(_part(views[-1], axis, before, size))
+            views.append(views[-1].narrow(axis, before, size))
         views[-1]._store(x, None)
         for (axis, _, _, borders), outer, inner in list(zip(ctx.axes, views, views[1:], strict=False))[::-1]:
             for start, length, sources in borders:
-                _part(outer, axis, start, length)._store(_engine.take(inner, axis, (sources,)), None)
+                outer.narrow(axis, start, length)._store(_engine.take(inner, axis, (sources,)), None)
         return result
 
     @staticmethod
@@ -85,12 +85,6 @@ class _BorderPadding(Function):
                 part = outer.narrow(axis, start, length)
                 gradient = gradient.index_add(axis, sources, part) if part.requires_grad else gradient.index_add_(axis, sources, part)
         return gradient, None, None
-
-
-def _part(x: Tensor, axis: int, start: int, length: int) -> Tensor:
-    """Like ``narrow``, which ``_legacy`` turns into a copy, but always a view."""
-    strides = x.stride()
-    return x._as_strided((*x._shape[:axis], length, *x._shape[axis + 1:]), strides, x.storage_offset() + start * strides[axis])
 
 
 @functional

@@ -26,11 +26,7 @@ def vector_to_parameters(vec: Tensor, parameters: typing.Iterable[Tensor]) -> No
     if vec.numel() != sum(counts):
         raise ValueError(f"vec: has {vec.numel()} elements, but the parameters have {sum(counts)}")
     for parameter, part in zip(targets, vec.data.reshape(-1).split(counts), strict=True):
-        _give(parameter, part.reshape(parameter.shape))
-
-
-def _give(parameter: Tensor, elements: Tensor) -> None:
-    parameter.data = elements
+        parameter.data = part.reshape(parameter.shape)
 
 
 def skip_init(module_cls: typing.Callable[..., _Layer], *args: object, **kwargs: typing.Any) -> _Layer:

@@ -127,15 +127,11 @@ class L1Unstructured(BasePruningMethod):
         return default_mask.reshape(-1).index_fill(0, _least(t.abs().reshape(-1), self.amount), 0).reshape(t.shape)
 
 
-def _random_scores(t: Tensor) -> Tensor:
-    return 1 - rand_like(t, dtype="float32")  # PyTorch prunes the largest numbers
-
-
 class RandomUnstructured(L1Unstructured):
     """Prune random elements."""
 
     def compute_mask(self, t: Tensor, default_mask: Tensor) -> Tensor:
-        return super().compute_mask(_random_scores(t), default_mask)
+        return super().compute_mask(1 - rand_like(t, dtype="float32"), default_mask)  # PyTorch prunes the largest numbers
 
 
 class LnStructured(BasePruningMethod):

@@ -34,17 +34,6 @@ def _like(sample: typing.Any, fields: typing.Any) -> typing.Any:
     return result
 
 
-def _collate_strings(batch: typing.Sequence[typing.Any]) -> typing.Sequence[typing.Any]:
-    """Return the strings as they are: a tuple for a field of tuples or lists, and otherwise the list."""
-    return batch
-
-
-def _collate_numbers(batch: typing.Sequence[typing.Any], array: typing.Any) -> Tensor:
-    """Return the tensor of `array`, NumPy's form of the batch. Mixed scalars promote as in ``tensor``, unless the first is a float."""
-    is_mixed = array.dtype == "f8" and isinstance(batch[0], (int, numpy.generic)) and not isinstance(batch[0], float)
-    return tensor(list(batch) if is_mixed else array)
-
-
 def default_collate(batch: typing.Sequence[typing.Any]) -> typing.Any:
     """Combine a list of samples into one batch.
 
@@ -57,7 +46,7 @@ def default_collate(batch: typing.Sequence[typing.Any]) -> typing.Any:
     if isinstance(first, collections.abc.Mapping):
         return _like(first, {name: default_collate([item[name] for item in batch]) for name in first})
     if isinstance(first, (str, bytes)):
-        return _collate_strings(batch)
+        return batch
     if isinstance(first, (tuple, list)):
         if len(lengths := set(map(len, batch))) > 1:
             raise ArgumentError(f"batch: has samples of the lengths {sorted(lengths)}; pad them, for example in a collate_fn")
@@ -65,7 +54,10 @@ def default_collate(batch: typing.Sequence[typing.Any]) -> typing.Any:
     array = unmasked_array(batch, "batch")
     if array.dtype.kind in "SU" or (array.dtype.kind == "O" and not all(isinstance(item, _NUMBERS) for item in array.flat)):
         raise TypeError(f"batch: cannot make a tensor of {type(first).__name__}; convert the samples, or pass a collate_fn")
-    return _collate_numbers(batch, array)
+
+    # Mixed scalars promote as in ``tensor``, unless the first is a float.
+    is_mixed = array.dtype == "f8" and isinstance(first, (int, numpy.generic)) and not isinstance(first, float)
+    return tensor(list(batch) if is_mixed else array)
 
 
 def default_convert(data: object) -> typing.Any:

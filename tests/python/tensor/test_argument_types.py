@@ -1,22 +1,22 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Arguments that release 3 accepted, although PyTorch does not."""
+"""Arguments that work here, although PyTorch rejects them."""
 import decimal
 import fractions
 
 import numpy as np
 import pytest
 
-st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
-from spiraltorch import nn  # noqa: E402
-from spiraltorch.utils.data import DataLoader, default_collate  # noqa: E402
+import spiraltorch as st
+from spiraltorch import nn
+from spiraltorch.utils.data import default_collate
+from stored_generators import PCG_STATE_OF_SEED_5
 
 
 @pytest.mark.parametrize("convert", [list, np.array, st.tensor])
 def test_random_functions_take_arrays(convert):
-    """Release 3 passed them on to NumPy's generator."""
     low, high = convert([0, 10, 20]), convert([5, 15, 25])
-    st.manual_seed(1)
-    rng = np.random.default_rng(1)
+    st.set_rng_state(st.tensor(PCG_STATE_OF_SEED_5))
+    rng = np.random.default_rng(5)
     assert st.randint(low, high, (2, 3)).tolist() == rng.integers([0, 10, 20], [5, 15, 25], (2, 3)).tolist()
     assert st.randperm(high).tolist() == rng.permutation([5, 15, 25]).tolist()
     for name in "uniform", "normal":
@@ -39,13 +39,5 @@ def test_samples_may_be_any_numbers():
 
 
 def test_samples_are_not_truncated():
-    """A corrected result: release 3 cut all samples to the length of the first."""
     with pytest.raises(ValueError, match=r"lengths \[2, 3\]"):
         default_collate([(1, 2), (3, 4, 5)])
-
-
-def test_a_pass_over_a_loader_is_a_generator():
-    batches = iter(DataLoader([1, 2, 3]))
-    assert batches.send(None).tolist() == [1]
-    batches.close()
-    assert list(batches) == []

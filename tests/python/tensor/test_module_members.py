@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""As in release 3, a module's members are in its __dict__, and its containers accept entries that are not modules."""
+"""A module's members are in its __dict__, and its containers accept entries that are not modules."""
 import copy
 import gc
 import pickle
@@ -8,9 +8,8 @@ import weakref
 
 import pytest
 
-st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
-from samples import filled, grid  # noqa: E402
-from spiraltorch import nn  # noqa: E402
+import spiraltorch as st
+from spiraltorch import nn
 
 
 def names(module):
@@ -60,10 +59,8 @@ def test_a_copy_follows_its_own_registries(kind, duplicate):
     ("layer._parameters.update(weight=new)", "weight bias"), ("layer._parameters |= {'weight': new}", "weight bias"),
     ("layer._parameters.setdefault('extra', new)", "weight bias extra"), ("layer._parameters.pop('weight')", "bias"),
     ("layer._parameters.popitem()", "weight"), ("layer._parameters.clear()", ""), ("layer._parameters = {'extra': new}", "extra"),
-    ("vars(layer)['weight'] = new", "weight bias"), ("del vars(layer)['bias']", "weight"),
-    ("object.__setattr__(layer, 'extra', new)", "weight bias extra"),
 ])
-def test_either_dict_may_be_edited(edit, left):
+def test_the_dict_of_parameters_may_be_edited(edit, left):
     layer, new = nn.Linear(1, 1), nn.Parameter(st.ones(1, 1))
     exec(edit, {"layer": layer, "new": new})
     assert names(layer) == left.split() == [name for name in ("weight", "bias", "extra") if hasattr(layer, name)]
@@ -83,14 +80,6 @@ def test_getstate_may_leave_out_a_submodule(edit):
     pair.student, pair.teacher = nn.Linear(1, 1, bias=False), nn.Linear(1, 1, bias=False)
     other = copy.deepcopy(pair)
     assert names(other) == ["student.weight"] and getattr(other, "teacher", None) is None and len(names(pair)) == 2
-
-
-def test_a_new_parameter_may_be_deleted_from_the_instance_dict():
-    layer = nn.Linear(1, 1)
-    assert names(layer) == ["weight", "bias"]
-    layer.extra = nn.Parameter(st.ones(1))
-    del vars(layer)["extra"]
-    assert names(layer) == ["weight", "bias"] and not hasattr(layer, "extra")
 
 
 def test_a_parametrized_tensor_leaves_the_instance_dict():
@@ -117,21 +106,19 @@ def test_a_subclass_may_have_its_own_private_methods(method):
 # ---- containers ---------------------------------------------------------------------------------------------------------
 
 
-def test_none_is_not_an_entry():
-    first, last = filled(nn.Linear(2, 2, bias=False)), filled(nn.Linear(2, 1, bias=False))
+def test_none_takes_a_number():
+    first, last, x = nn.Linear(2, 2, bias=False), nn.Linear(2, 1, bias=False), st.randn(1, 2)
     for container in nn.ModuleList([first, None, last]), nn.Sequential(first, None, last):
-        container.insert(0, None)
-        assert len(container) == 2 and list(container) == [first, last] and names(container) == ["0.weight", "1.weight"]
-    assert container(grid(1, 2)).equal(last(first(grid(1, 2))))
-    container[0] = None
-    assert len(container) == 1 and container[0] is last and names(container) == ["1.weight"]
+        assert list(container) == [first, None, last] and names(container) == ["0.weight", "2.weight"]
+    assert container(x).equal(last(first(x)))
 
 
 @pytest.mark.parametrize("dropout", [False, 0, 0.0])
-def test_a_disabled_layer_is_not_an_entry(dropout):
+def test_a_disabled_layer_is_none(dropout):
     first, last = nn.Linear(2, 2), nn.Linear(2, 1)
-    model = nn.Sequential(first, dropout and nn.Dropout(dropout), last)
-    assert list(model) == [first, last] and names(model) == ["0.weight", "0.bias", "1.weight", "1.bias"]
+    with pytest.warns(UserWarning, match="in place of a module"):
+        model = nn.Sequential(first, dropout and nn.Dropout(dropout), last)
+    assert list(model) == [first, None, last] and names(model) == ["0.weight", "0.bias", "2.weight", "2.bias"]
 
 
 def test_a_parameter_at_the_end_of_a_list_is_trained():
@@ -171,8 +158,8 @@ def test_building_a_list_takes_linear_time(entry):
 
 
 @pytest.mark.parametrize(("edit", "keys"), [
-    ("del container[0]", "0 1 2"), ("delattr(container, '2')", "0 1 2"), ("del vars(container)['2']", "0 1 2"),
-    ("container[2] = None", "0 1 2"), ("container.head = layer", "0 1 2 head 4"), ("vars(container)['3'] = layer", "0 1 2 3 4"),
+    ("del container[0]", "0 1 2"), ("delattr(container, '2')", "0 1 2"),
+    ("container[2] = None", "0 1 3"), ("container.head = layer", "0 1 2 head 4"),
     ("container.append(abs)", "0 1 2 function0 3"), ("container.width = 4", "0 1 2 3"),
 ])
 def test_append_follows_edits(edit, keys):
@@ -182,8 +169,8 @@ def test_append_follows_edits(edit, keys):
 
 
 def test_a_function_is_applied_and_changes_no_key():
-    """Release 3 dropped the function silently. Its checkpoints still load."""
-    first, last, x = filled(nn.Linear(2, 2, bias=False)), filled(nn.Linear(2, 1, bias=False)), grid(3, 2)
+    """Stored state dicts count only the modules."""
+    first, last, x = nn.Linear(2, 2, bias=False), nn.Linear(2, 1, bias=False), st.randn(3, 2)
     model = nn.Sequential(first, st.sin, last, st.cos)
     assert names(model) == ["0.weight", "1.weight"] and model[:2](x).equal(first(x).sin())
     assert model(x).equal(last(first(x).sin()).cos()) and copy.deepcopy(model)(x).equal(model(x))
@@ -201,33 +188,10 @@ def test_an_edited_list_has_the_keys_of_a_new_one(edit):
     for edited in model, entries:
         exec(edit, {"m": edited, "new": new, "st": st})
     expected = nn.Sequential(*entries)
-    assert names(model) == names(expected) and model(grid(2, 1)).equal(expected(grid(2, 1)))
-
-
-def test_containers_follow_edits_of_their_dict():
-    first, second = nn.Tanh(), nn.ReLU()
-    chain, table = nn.Sequential(first, first), nn.ModuleDict({"a": first})
-    vars(chain)["1"] = vars(chain)["2"] = vars(table)["a"] = second
-    assert list(chain) == [first, second, second] and table["a"] is second
-
-
-def test_a_member_is_renamed_in_the_dict():
-    model = nn.Module()
-    model.old = nn.Linear(1, 1, bias=False)
-    assert names(model) == ["old.weight"]
-    vars(model)["new"] = vars(model).pop("old")
-    assert names(model) == ["new.weight"] and not hasattr(model, "old")
+    assert names(model) == names(expected) and model(st.ones(2, 1)).equal(expected(st.ones(2, 1)))
 
 
 @pytest.mark.parametrize("kind", [nn.ModuleDict, nn.Sequential])
 def test_other_named_values_are_attributes(kind):
     container = kind({"layer": nn.Tanh(), "absent": None, "width": 3, "scale": nn.Parameter(st.ones(1))})
-    assert (len(container), container.absent, container.width, names(container)) == (1, None, 3, ["scale"])
-
-
-def test_sequential_calls_an_override_of_append():
-    class Frozen(nn.Sequential):
-        def append(self, module):
-            return super().append(module.requires_grad_(False))
-
-    assert not Frozen(nn.Linear(1, 1))[0].weight.requires_grad
+    assert (len(container), container.absent, container.width, names(container)) == (2, None, 3, ["scale"])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""What a module defines at import behaves the same, whether that happens before or after ``use_torch_semantics()``."""
+"""Subclasses and copied methods, as libraries define them."""
 import io
 import sys
 import types
@@ -40,13 +40,11 @@ reverse, power = st.Tensor.__reversed__, st.Tensor.__ipow__
 """
 
 
-@pytest.fixture(params=["before", "after"])
-def library(request, set_semantics, monkeypatch):
+@pytest.fixture
+def library(monkeypatch):
     module = types.ModuleType("library")
     monkeypatch.setitem(sys.modules, "library", module)
-    set_semantics(request.param == "after")
     exec(LIBRARY, vars(module))
-    set_semantics(True)
     return module
 
 
@@ -71,26 +69,14 @@ def test_parameters_intercept_only_with_a_torch_function(library):
     assert type(library.MeasuredParameter(st.ones(2)) * 2) is library.MeasuredParameter
 
 
-def test_copied_methods_follow_the_switch(library):
+def test_copied_methods(library):
     x = st.tensor([1.0, 2.0])
     assert library.reverse(x).tolist() == [2, 1] and library.power(x, 2) is x
     assert list(library.Stack(st.nn.ReLU(), st.nn.Tanh()).part(slice(1, 2))._modules) == ["1"]
     assert library.Descent([st.nn.Parameter(x)], 0.1, 0.9, 0.5).defaults["dampening"] == 0.5
 
 
-def test_a_copy_of_the_grad_property_follows_the_switch(library):
+def test_a_copy_of_the_grad_property(library):
     x, gradient = library.Derived([1.0]), st.ones(1)
     x.slope = gradient
     assert x.slope is gradient
-
-
-def test_a_wrapped_method_stays_and_follows_the_switch(set_semantics):
-    set_semantics(False)
-    keys = st.nn.ModuleDict.keys
-    st.nn.ModuleDict.keys = lambda self: ("wrapped", isinstance(keys(self), list))
-    try:
-        set_semantics(True)
-        assert st.nn.ModuleDict().keys() == ("wrapped", False)
-    finally:
-        set_semantics(False)
-        st.nn.ModuleDict.keys = keys

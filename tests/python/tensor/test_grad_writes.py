@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""In-place operations on x.grad in the legacy mode, where it is a copy."""
+"""In-place operations on x.grad, which shares the gradient's memory."""
 import math
 import pickle
 import weakref
@@ -24,7 +24,8 @@ def leaf_with_gradient():
     ("x.grad.zero_()", [0, 0]), ("x.grad.data.zero_()", [0, 0]), ("x.grad.clamp_(-1, 1)", [1, -1]), ("x.grad.mul_(2).add_(1)", [5, -5]),
     ("x.grad.add_(x.data, alpha=2)", [4, -1]), ("x.grad.copy_(x.data)", [1, 1]), ("x.grad.masked_fill_(x.grad < 0, 0)", [2, 0]),
     ("x.grad *= 2", [4, -6]), ("x.grad.data /= 2", [1, -1.5]), ("x.grad.data = x.grad.abs()", [2, 3]), ("x.grad.uniform_(4, 4)", [4, 4]),
-    ("g = x.grad; g -= 1; g.data.neg_(); g.mul_(2)", [-2, 8]), ("st.mul(x.grad, 2, out=x.grad)", [4, -6]),
+    ("g = x.grad; g -= 1; g.data.neg_(); g.mul_(2)", [-2, 8]), ("st.mul(x.grad, 2, out=x.grad)", [4, -6]), ("x.grad[0] = 7", [7, -3]),
+    ("x.grad.detach().zero_()", [0, 0]), ("st.nn.Parameter(x.grad).data.zero_()", [0, 0]), ("st.nn.Buffer(x.grad).zero_()", [0, 0]),
 ])
 def test_in_place_operations_update_the_gradient(x, statement, expected):
     exec(statement, {"x": x, "st": st})
@@ -33,8 +34,7 @@ def test_in_place_operations_update_the_gradient(x, statement, expected):
 
 
 @pytest.mark.parametrize("statement", [
-    "x.grad.clone().zero_()", "x.grad.detach().zero_()", "x.grad.unsqueeze_(0).zero_()", "x.grad.requires_grad_()",
-    "st.nn.Parameter(x.grad).data.zero_()", "st.nn.Buffer(x.grad).zero_()", "pickle.loads(pickle.dumps(x.grad)).zero_()",
+    "x.grad.clone().zero_()", "pickle.loads(pickle.dumps(x.grad)).zero_()",
 ])
 def test_other_tensors_do_not_update_it(x, statement):
     exec(statement, {"x": x, "st": st, "pickle": pickle})
@@ -57,25 +57,8 @@ def test_a_gradient_with_nan_can_be_repaired():
     assert x.grad.tolist() == [0, 1]
 
 
-@pytest.mark.parametrize(("statement", "expected"), [
-    ("backward(x)", [4, -6]), ("x.grad.zero_()", [0, 0]), ("x.grad = None; backward(x)", [2, -3]), ("x.grad.zero_(); backward(x)", [2, -3]),
-])
-def test_an_outdated_copy_is_independent(x, statement, expected):
-    kept = x.grad
-    exec(statement, {"x": x, "backward": backward})
-    assert kept.tolist() == [2, -3]
-    kept.mul_(2).add_(1)
-    assert kept.tolist() == [5, -5] and x.grad.tolist() == expected
-
-
-def test_a_copy_does_not_keep_its_tensor_alive():
+def test_a_gradient_does_not_keep_its_tensor_alive():
     x = backward(st.ones(2, requires_grad=True))
     kept, reference = x.grad, weakref.ref(x)
     del x
     assert reference() is None and kept.zero_().tolist() == [0, 0]
-
-
-def test_item_assignment_warns_that_it_is_lost(x):
-    with pytest.warns(UserWarning, match="changed only a copy") as caught:
-        x.grad[0] = 7
-    assert caught[0].filename == __file__ and x.grad.tolist() == [2, -3]
