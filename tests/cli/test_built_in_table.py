@@ -113,6 +113,11 @@ def test_an_entry_that_names_its_backend(explain):
         assert explain(*other, 500, 10)[1] is None
 
 
+def test_an_entry_holds_to_the_column(explain):
+    sources = [explain("cpu", "bottomk", "f32", cols, 10)[0]["source"] for cols in (1999, 2000, 2001)]
+    assert sources == ["fallback", "table", "fallback"]
+
+
 def test_a_hint_from_other_machines_replaces_the_table_only_if_the_planner_follows_it(explain):
     request = ("cpu", "bottomk", "f32", 2000, 10)
     followed, _ = explain(*request, ST_SELF_REWRITE="1", RECOMMENDED_MK="2")

@@ -45,6 +45,18 @@ static int32_t cpu_legal(void *self, int32_t kind, int32_t mk, int32_t mkd) {
     return kind >= ST_TOPK && kind <= ST_WINDOW && st_cpu_legal(mk, mkd);
 }
 
+static char *append(char *end, const char *text) {
+    while (*text != '\0') *end++ = *text++;
+    *end = '\0';
+    return end;
+}
+
+/* Every new width gets its name here, and snprintf would take longer than the rest of its planning. The longest name has under 32 bytes. */
+static void write_name(st_isa isa, const char *kernel, const char *suffix, char name[64]) {
+    char *end = append(append(name, "cpu/"), st_isa_name(isa));
+    append(append(append(end, "/"), kernel), suffix);
+}
+
 static void cpu_describe(void *self, const st_rank_request *request, const st_choice *choice, const st_device_caps *caps,
                          char name[64]) {
     const struct cpu *cpu = self;
@@ -55,12 +67,11 @@ static void cpu_describe(void *self, const st_rank_request *request, const st_ch
         return;
     }
     if (ST_HAS_BANDS && st_band_method_of(request, choice, (size_t)request->rows, 0) == ST_BANDS_BY_BLOCKS) {
-        snprintf(name, 64, "cpu/%s/blocks", st_isa_name(isa));
+        write_name(isa, "blocks", "", name);
         return;
     }
     const char *kernel = st_cpu_uses_argmax(request, choice) ? "argmax" : st_cpu_family_name(st_cpu_family_of(choice));
-    snprintf(name, 64, "cpu/%s/%s%s", st_isa_name(isa), kernel,
-             st_cpu_pieces(request, choice) > 1 || st_cpu_searches_by_keys(request, choice) ? "-split" : "");
+    write_name(isa, kernel, st_cpu_pieces(request, choice) > 1 || st_cpu_searches_by_keys(request, choice) ? "-split" : "", name);
 }
 
 static double cpu_estimate(void *self, const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {

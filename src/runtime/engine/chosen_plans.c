@@ -6,6 +6,7 @@
 #include "engine/planning.h"
 #include "engine/slow_rules.h"
 #include "engine/tuned_results.h"
+#include "plan/cell_sources.h"
 #include "plan/fallback.h"
 
 st_sources st_own_sources_of(const st_context *context, int32_t position) {
@@ -19,20 +20,30 @@ st_sources st_own_sources_of(const st_context *context, int32_t position) {
 
 st_sources st_sources_of(const st_context *context, int32_t position) {
     st_sources sources = st_own_sources_of(context, position);
+    sources.tuned = atomic_load(&context->tables.tuned);
     if (context->learner != NULL) sources.wishes = st_learner_wishes(context->learner);
     return sources;
 }
 
-st_status st_target_decision(const st_context *context, const st_target *target, st_plan *plan, st_decision *decision) {
+static st_sources sources_for(const st_context *context, const st_target *target) {
     st_sources sources = st_sources_of(context, target->position);
     sources.has_lengths = target->has_lengths;
     if (ST_HAS_TUNED_RESULTS) sources.table = st_view_for(context, target);
+    return sources;
+}
+
+st_status st_target_decision(const st_context *context, const st_target *target, st_plan *plan, st_decision *decision) {
+    const st_sources sources = sources_for(context, target);
     return st_decide(&context->registry.items[target->position], &target->caps, &target->request, &sources, NULL, plan, decision);
 }
 
-st_status st_target_decide(const st_context *context, const st_target *target, st_plan *plan) {
-    const st_status status = st_target_decision(context, target, plan, NULL);
-    if (status == ST_OK) st_slow_rule_note(context, target, plan);
+st_status st_target_decide(const st_context *context, const st_target *target, const st_cell_memo *memo, st_plan *plan) {
+    const st_registered *device = &context->registry.items[target->position];
+    const st_sources sources = sources_for(context, target);
+    st_plan_origin origin;
+    const st_status status = st_decide_in_cell(device, &target->caps, &target->request, &sources, memo, plan, &origin);
+    /* Looking for a slow rule takes as long as a decision, so the first request of a cell stands for the others. */
+    if (status == ST_OK && !origin.is_cached) st_slow_rule_note(context, target, plan);
     return status;
 }
 
@@ -56,11 +67,15 @@ st_status st_plan_with_choice(st_context *context, const st_rank_request *reques
 
 st_status st_plan_fallback(st_context *context, const st_rank_request *request, const char *device, st_plan *plan) {
     st_target target;
-    st_choice choice;
-    const st_status status = st_target_find(context, request, device, NULL, &target);
+    st_plan usual;
+    st_status status = st_target_find(context, request, device, NULL, &target);
     if (status != ST_OK) return status;
-    st_fallback_choice(&context->registry.items[target.position], &target.caps, &target.request, &choice);
-    return st_plan_with_choice(context, request, device, &choice, plan);
+    const st_registered *registered = &context->registry.items[target.position];
+    if (ST_HAS_CELLS && target.caps.backend == ST_BACKEND_CPU)
+        status = st_plan_cpu_default(registered, &target.caps, &target.request, NULL, &usual);
+    else
+        st_fallback_choice(registered, &target.caps, &target.request, &usual.choice);
+    return status == ST_OK ? st_plan_with_choice(context, request, device, &usual.choice, plan) : status;
 }
 
 st_status st_rank_candidates(st_context *context, const st_rank_request *request, const char *device, st_choice *choices,

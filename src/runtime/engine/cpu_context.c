@@ -70,13 +70,8 @@ int32_t st_context_threads(const st_context *context) { return context == NULL ?
 
 #ifndef __wasm__ /* see default_context.h */
 
-/* The plan that st_decide makes without rules and tables. */
-static st_status decide_by_model(const st_context *context, const st_target *target, st_plan *plan) {
-    const st_registered *cpu = &context->registry.items[CPU];
-    st_choice choice = {0};
-    st_cpu_fallback(&target->request, &target->caps, &choice);
-    st_choice_fit(&cpu->backend, &target->request, &target->caps, &choice);
-    return st_plan_of_choice(cpu, &target->caps, &target->request, &choice, ST_SOURCE_FALLBACK, plan);
+static st_status decide_by_model(const st_context *context, const st_target *target, const st_cell_memo *memo, st_plan *plan) {
+    return st_plan_cpu_default(&context->registry.items[CPU], &target->caps, &target->request, memo, plan);
 }
 
 static void limit_to_cpu(st_context *context) {

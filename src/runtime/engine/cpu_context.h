@@ -15,7 +15,7 @@
 
 /* A context with only the CPU has `decide`, and never calls the others. */
 typedef struct st_extensions {
-    st_status (*decide)(const st_context *context, const st_target *target, st_plan *plan);
+    st_status (*decide)(const st_context *context, const st_target *target, const st_cell_memo *memo, st_plan *plan);
     void (*warn_of_slow_rule)(const st_context *context, const st_target *target, const st_plan *plan);
     st_status (*discover_gpus)(const st_context *context);
     int (*plan_windows)(st_plan *plan, uint32_t windows);

@@ -103,7 +103,12 @@ static st_status run_or_stand_in(st_context *context, const st_plan *plan, int32
     return stand_in(context, &plan->request, *checked);
 }
 
-#ifndef ST_SMALL /* which has no rules or tables */
+#ifdef ST_SMALL /* which has no rules or tables */
+enum { HAS_PLANS_FOR_LENGTHS = 0 };
+#else
+enum { HAS_PLANS_FOR_LENGTHS = 1 };
+#endif
+
 /* Not inlined, so that other calls have no second plan on their stack. */
 __attribute__((noinline)) static st_status run_with_lengths(st_context *context, const st_plan *plan, int32_t position, uint64_t wanted,
                                                             const st_rank_buffers *checked) {
@@ -116,18 +121,20 @@ __attribute__((noinline)) static st_status run_with_lengths(st_context *context,
     if (is_tuned) return run_or_stand_in(context, &tuned, position, ST_WORKSPACE_ASKED, checked);
     return run_or_stand_in(context, plan, position, wanted, checked);
 }
-#endif
 
-/* Runs a plan that was revised or just made, for the device at `position`; wanted as for scratch_bytes. */
-static st_status execute(st_context *context, const st_plan *plan, int32_t position, uint64_t wanted, const st_rank_buffers *buffers) {
+/*
+ * Runs a plan that was revised or just made, for the device at `position`; wanted as for scratch_bytes. is_for_lengths: the plan was made
+ * for a call with lengths.
+ */
+static st_status execute(st_context *context, const st_plan *plan, int32_t position, uint64_t wanted, const st_rank_buffers *buffers,
+                         int is_for_lengths) {
     st_rank_buffers checked;
     st_stoppable call;
     const st_status status = st_buffers_check(&plan->request, buffers, &checked);
     if (status != ST_OK || checked.row_list_count == 0 || st_request_width(&plan->request) == 0) return status;
     st_stoppable_begin(&call, &context->resources.stops);
-#ifndef ST_SMALL
-    if (checked.lengths != NULL) return st_stoppable_end(&call, run_with_lengths(context, plan, position, wanted, &checked));
-#endif
+    if (HAS_PLANS_FOR_LENGTHS && checked.lengths != NULL && !is_for_lengths)
+        return st_stoppable_end(&call, run_with_lengths(context, plan, position, wanted, &checked));
     return st_stoppable_end(&call, run_or_stand_in(context, plan, position, wanted, &checked));
 }
 
@@ -138,7 +145,13 @@ st_status st_execute_rank(st_context *context, const st_plan *plan, const st_ran
     uint64_t wanted;
     context = st_context_or_default(context);
     const st_status status = st_last_plan_revise(context, plan, &revised, &position, &wanted);
-    return status == ST_OK ? execute(context, &revised, position, wanted, buffers) : status;
+    return status == ST_OK ? execute(context, &revised, position, wanted, buffers, 0) : status;
+}
+
+/* A caller's workspace was sized for the plan without lengths, so such a call starts from that plan. */
+static int plans_for_lengths(const st_rank_buffers *buffers) {
+    if (!HAS_PLANS_FOR_LENGTHS || buffers == NULL || buffers->struct_size != sizeof *buffers) return 0;
+    return buffers->lengths != NULL && buffers->workspace == NULL;
 }
 
 st_status st_rank(st_context *context, const st_rank_request *request, const st_rank_buffers *buffers) {
@@ -147,9 +160,11 @@ st_status st_rank(st_context *context, const st_rank_request *request, const st_
     int32_t position = 0;
     uint64_t wanted = ST_WORKSPACE_ASKED;
     context = st_context_or_default(context);
-    st_status status = st_request_plan(context, request, NULL, NULL, &plan, &position, &wanted);
+    const int is_for_lengths = plans_for_lengths(buffers);
+    st_status status = is_for_lengths ? st_request_plan_with_lengths(context, request, &plan, &position, &wanted)
+                                      : st_request_plan(context, request, NULL, NULL, &plan, &position, &wanted);
     if (status == ST_OK) status = st_selection_check(plan.request.kind);
-    return status == ST_OK ? execute(context, &plan, position, wanted, buffers) : status;
+    return status == ST_OK ? execute(context, &plan, position, wanted, buffers, is_for_lengths) : status;
 }
 
 static st_status rank_contiguous(st_context *context, int32_t kind, st_dtype dtype, const void *input, int64_t rows, int64_t cols,

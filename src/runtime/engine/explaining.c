@@ -12,6 +12,7 @@
 #include "engine/online_tuning.h"
 #include "engine/planning.h"
 #include "engine/tuned_results.h"
+#include "plan/cell_sources.h"
 #include "plan/explain.h"
 #include "spiraltorch/plan.h"
 
@@ -51,7 +52,7 @@ static st_status look(const st_context *context, const st_rank_request *request,
 }
 
 static st_status decide(const struct scene *scene, st_plan *plan, st_decision *decision) {
-    return st_decide(scene->device, &scene->target.caps, &scene->target.request, &scene->sources, NULL, plan, decision);
+    return st_explain_in_cell(scene->device, &scene->target.caps, &scene->target.request, &scene->sources, plan, decision);
 }
 
 /* How much slower rules make a tensor's plan than the default, which tensors may avoid too. 1 if the note is not worth giving. */

@@ -21,6 +21,7 @@
 #include "online/learning_settings.h"
 #include "online/redis_link.h"
 #include "online/trial_order.h"
+#include "plan/cell_sources.h"
 #include "rank/request.h"
 #include "rank/tracing.h"
 #include "spiralk/softlogic.h"
@@ -454,7 +455,7 @@ st_status st_learning_amend(const st_context *context, int32_t position, const s
     } else if (!st_choice_same(&view.runner, &planned.choice)) { /* the rule was withdrawn, but is still in the context's rule book */
         st_sources unlearned = *sources;
         unlearned.learned_from = ST_LEARNED_NONE;
-        status = st_decide(device, &planned.caps, &planned.request, &unlearned, NULL, plan, decision);
+        status = st_explain_in_cell(device, &planned.caps, &planned.request, &unlearned, plan, decision);
     }
     if (view.setback[0] != '\0') st_note(decision, "%s", view.setback);
     return status;

@@ -3,6 +3,7 @@
 #ifndef ST_ENGINE_PLAN_CACHE_H
 #define ST_ENGINE_PLAN_CACHE_H
 
+#include "plan/plan_cells.h"
 #include "spiraltorch/host.h"
 #include "spiraltorch/rank.h"
 
@@ -43,5 +44,8 @@ int st_plan_cache_find(const st_plan_cache *cache, const st_plan_key *key, st_pl
  * Thread-safe.
  */
 void st_plan_cache_keep(st_plan_cache *cache, const st_plan_key *key, const st_plan_answer *answer);
+
+/* Where the cells of a key's request are cached, for a request whose own plan is not. */
+st_cell_memo st_plan_cache_cells(st_plan_cache *cache, const st_plan_key *key);
 
 #endif

@@ -20,13 +20,19 @@ uint64_t st_plan_workspace(const st_context *context, const st_registered *regis
     return registered->backend.workspace(registered->backend.self, plan, &services);
 }
 
+/* How often the hints from other machines have changed. */
+static uint32_t hints_edition(const st_context *context) {
+    if (context->learner == NULL) return 0;
+    return atomic_load_explicit(&context->extensions->wishes(context->learner)->edition, memory_order_relaxed);
+}
+
 /* st_target_plan without its warning, for a plan that may serve only to pick a device. */
 static st_status find_plan(const st_context *context, const st_target *target, st_plan *plan, uint64_t *workspace) {
     st_plan_answer answer;
     const st_registered *registered = &context->registry.items[target->position];
     st_plan_key key = st_plan_key_of(&target->request, target->position, &target->caps);
     /* Beside the element's type, which is a small number: plans from before other machines were heard are not found again. */
-    if (context->learner != NULL) key.words[0] ^= (uint64_t)(atomic_load_explicit(&context->extensions->wishes(context->learner)->edition, memory_order_relaxed) & 0xffffff) << 8;
+    key.words[0] ^= (uint64_t)(hints_edition(context) & 0xffffff) << 8;
     key.words[0] ^= (uint64_t)target->has_lengths << 7;
     key.words[0] ^= (uint64_t)st_tuned_count(&context->tables) << 40; /* above the kind, which is a small number too */
     if (st_plan_cache_find(context->plans, &key, &answer)) {
@@ -43,7 +49,8 @@ static st_status find_plan(const st_context *context, const st_target *target, s
         return ST_OK;
     }
     st_plan made;
-    const st_status status = context->extensions->decide(context, target, &made);
+    const st_cell_memo memo = st_plan_cache_cells(context->plans, &key);
+    const st_status status = context->extensions->decide(context, target, &memo, &made);
     if (status != ST_OK) return status;
     memset(&answer, 0, sizeof answer);
     answer.choice = made.choice;
@@ -149,10 +156,10 @@ st_status st_target_find(const st_context *context, const st_rank_request *reque
     return status == ST_OK ? st_kind_check(&context->registry.items[target->position], &target->request) : status;
 }
 
-st_status st_request_plan(const st_context *context, const st_rank_request *request, const char *device, const st_device_caps *caps,
-                          st_plan *plan, int32_t *position, uint64_t *workspace) {
+static st_status plan_request(const st_context *context, const st_rank_request *request, const char *device, const st_device_caps *caps,
+                              int has_lengths, st_plan *plan, int32_t *position, uint64_t *workspace) {
     st_target target;
-    target.has_lengths = 0;
+    target.has_lengths = has_lengths;
     st_status status = st_planned_request_check(request, context->resources.threads, &target.request);
     if (status != ST_OK) return status;
     int is_planned = 0;
@@ -160,7 +167,9 @@ st_status st_request_plan(const st_context *context, const st_rank_request *requ
         status = st_plan_without_gpus(context, &target.request, &target, plan, workspace, &is_planned);
     if (is_planned) warn_if_slow(context, &target, plan);
     if (status == ST_OK && !is_planned) {
+        target.has_lengths = 0; /* auto picks the device that st_plan_request names */
         status = find_device(context, device, caps, &target);
+        target.has_lengths = has_lengths;
         if (status == ST_OK) status = st_kind_check(&context->registry.items[target.position], &target.request);
         if (status == ST_OK) status = st_target_plan(context, &target, plan, workspace);
     }
@@ -168,10 +177,25 @@ st_status st_request_plan(const st_context *context, const st_rank_request *requ
     return status;
 }
 
+st_status st_request_plan(const st_context *context, const st_rank_request *request, const char *device, const st_device_caps *caps,
+                          st_plan *plan, int32_t *position, uint64_t *workspace) {
+    return plan_request(context, request, device, caps, 0, plan, position, workspace);
+}
+
+/* Whether any source may plan a call with lengths differently from one without. If none does, both share their cached plans. */
+static int tells_lengths_apart(const st_context *context) {
+    const st_rule_book *book = &context->rules.book;
+    if (context->tables.has_lengths || st_tuned_count(&context->tables) > 0 || book->names_lengths || book->learned.has_lengths) return 1;
+    return hints_edition(context) > 0;
+}
+
+st_status st_request_plan_with_lengths(const st_context *context, const st_rank_request *request, st_plan *plan, int32_t *position,
+                                       uint64_t *workspace) {
+    return plan_request(context, request, NULL, NULL, tells_lengths_apart(context), plan, position, workspace);
+}
+
 int st_plan_for_lengths(const st_context *context, int32_t position, const st_plan *plan, st_plan *tuned) {
-    const int has_results = context->tables.table != NULL || st_tuned_count(&context->tables) > 0 ||
-                            context->rules.book.learned.count > 0 || context->learner != NULL;
-    if (!has_results || plan->source == ST_SOURCE_CALLER) return 0;
+    if (plan->source == ST_SOURCE_CALLER || !tells_lengths_apart(context)) return 0;
     st_target target = {.request = plan->request, .position = position, .automatic = plan->automatic, .caps = plan->caps};
     if (st_target_plan(context, &target, tuned, NULL) != ST_OK || memcmp(&tuned->choice, &plan->choice, sizeof plan->choice) != 0) return 0;
     target.has_lengths = 1;

@@ -34,15 +34,19 @@ int st_target_ns(const st_context *context, int32_t choice, const st_rank_reques
  */
 st_status st_target_plan(const st_context *context, const st_target *target, st_plan *plan, uint64_t *workspace);
 
-/* The plan of a target from all sources, without the cache. Errors as st_decide. */
-st_status st_target_decide(const st_context *context, const st_target *target, st_plan *plan);
+/* The plan of a target from all sources, by way of its cell. Errors as st_decide. */
+st_status st_target_decide(const st_context *context, const st_target *target, const st_cell_memo *memo, st_plan *plan);
 
-/* The same with a report of how the plan came about, unless `decision` is NULL. */
+/* Decides a target by itself, with a report of how the plan came about. */
 st_status st_target_decision(const st_context *context, const st_target *target, st_plan *plan, st_decision *decision);
 
 /* st_target_find and st_target_plan, with fewer cache lookups. *position is the device's. On failure, *plan may have been written. */
 st_status st_request_plan(const st_context *context, const st_rank_request *request, const char *device, const st_device_caps *caps,
                           st_plan *plan, int32_t *position, uint64_t *workspace);
+
+/* The same on auto's device, for a call with lengths. */
+st_status st_request_plan_with_lengths(const st_context *context, const st_rank_request *request, st_plan *plan, int32_t *position,
+                                       uint64_t *workspace);
 
 /*
  * The first step of auto. If the GPUs are not discovered yet, and none could beat the CPU, moves the target to the CPU, plans it as

@@ -12,9 +12,16 @@
 #include "engine/tuned_results.h"
 #include "table/table_report.h"
 
+static int has_entry_for_lengths(const st_table *table) {
+    for (int32_t source = 0; table != NULL && source < table->source_count; source++)
+        if (st_form_in(table->entries[table->sources[source]].device) & ST_FORM_LENGTHS) return 1;
+    return 0;
+}
+
 void st_tables_load(st_tables *tables, const st_host *host, const st_json_parser *parser) {
     const st_status status = st_table_load_installed(host, parser, &tables->table, NULL);
     tables->has_built_in = 1;
+    tables->has_lengths = has_entry_for_lengths(tables->table);
     /* Without a state folder there can be no table in it. */
     if (status == ST_OK || status == ST_E_STATE) return;
     snprintf(tables->note, sizeof tables->note, "the installed table is not used: %.450s", st_last_message());
@@ -57,6 +64,7 @@ st_status st_context_set_table(st_context *context, const st_table *table, int32
     st_tables *tables = st_allocate_zeroed(host, sizeof *tables);
     if (tables == NULL) return st_fail(ST_E_MEMORY, "no memory for a context's table");
     st_status status = table == NULL ? ST_OK : copy_table(host, table, trust, &tables->table);
+    tables->has_lengths = has_entry_for_lengths(tables->table);
     for (int32_t position = 0; position < st_discovered_device_count(context) && status == ST_OK; position++)
         status = st_tables_see(tables, &context->registry, position);
     if (status == ST_OK) status = st_plan_cache_create(host, &plans);

@@ -6,14 +6,13 @@
 #include <stdatomic.h>
 
 #include "device/registry.h"
-#include "table/table.h"
-
-typedef struct st_tuned_result st_tuned_result;
+#include "table/tuned_result.h"
 
 /* views[position] is for the device at that position of the registry, and finds nothing where no table is. */
 typedef struct st_tables {
     st_table *table; /* NULL: none is installed, or it cannot be read */
     int32_t has_built_in; /* 0: the context uses no tables, or only the one from st_context_set_table */
+    int32_t has_lengths;  /* 1: some entry was measured on calls with lengths */
     char note[512];  /* why the installed table is not used; "" where it is, or where none is installed */
     st_table_view views[ST_REGISTRY_MOST];
     _Atomic(st_tuned_result *) tuned; /* the newest; see tuned_results.h */

@@ -17,15 +17,6 @@ enum { ST_HAS_TUNED_RESULTS = 0 };
 enum { ST_HAS_TUNED_RESULTS = 1 };
 #endif
 
-struct st_tuned_result {
-    st_tuned_result *next;
-    uint32_t number;       /* 1 for the oldest result, which is at the end of the list */
-    int32_t position;      /* the device's index in the registry */
-    int64_t rows, cols, k; /* the result applies only to this shape, so that it hides none of the table's measurements */
-    st_table *table;
-    st_table_view view;
-};
-
 /* The number of results so far. It is part of the plan cache's keys, so that a new result outdates the cached plans. Thread-safe. */
 static inline uint32_t st_tuned_count(const st_tables *tables) {
     const st_tuned_result *newest = ST_HAS_TUNED_RESULTS ? atomic_load_explicit(&tables->tuned, memory_order_acquire) : NULL;

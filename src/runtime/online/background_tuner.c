@@ -18,6 +18,7 @@
 #include "online/peer_recommendations.h"
 #include "online/trial_order.h"
 #include "online/tuner_thread.h"
+#include "plan/cell_sources.h"
 
 /* One second: the usual delay between two writes of the log, and between two attempts to update a rule file that is busy. */
 static const int64_t pause_ns = 1000000000;
@@ -50,7 +51,7 @@ st_status st_thread_plan_unlearned(st_tuner_thread *self, const st_contest *cont
     st_sources sources = st_thread_sources(self, contest);
     sources.learned_from = ST_LEARNED_NONE;
     sources.wishes = &self->learner->wishes; /* the contest's plan was also made with the hints from other machines */
-    return st_decide(st_thread_device(self, contest->key.position), &contest->plan.caps, request, &sources, NULL, plan, &self->decision);
+    return st_explain_in_cell(st_thread_device(self, contest->key.position), &contest->plan.caps, request, &sources, plan, &self->decision);
 }
 
 /* ---- the log ---------------------------------------------------------------------------------------------------------- */

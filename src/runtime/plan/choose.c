@@ -37,8 +37,8 @@ static int32_t built_in(int32_t kind, int64_t rows, int64_t cols, int64_t k, int
 #endif
 
 #ifdef st_table_entries
-static int applies(const st_table_key *key, const st_rank_request *request, const char *backend, const st_device_caps *caps) {
-    const int64_t k = st_request_width(request);
+/* Whether an entry applies to a request, apart from its columns and k. */
+static int suits(const st_table_key *key, const st_rank_request *request, const char *backend, const st_device_caps *caps) {
 #ifdef st_table_has_limits /* headers of 0.3.0 lack these fields */
     if (!st_rows_within(request->rows, key->rows_min, key->rows_max) || (key->exact_dtype && key->dtype != request->dtype)) return 0;
     if (key->contiguous && !st_is_contiguous_request(request)) return 0;
@@ -46,15 +46,28 @@ static int applies(const st_table_key *key, const st_rank_request *request, cons
     if (key->is_measured && request->order != ST_SORTED) return 0;
 #endif
 #endif
-    return request->cols >= key->cols_min && request->cols <= key->cols_max && k >= key->k_min && k <= key->k_max &&
-           key->sg == caps->subgroup && (key->kind == 0 || key->kind == request->kind) &&
+    return key->sg == caps->subgroup && (key->kind == 0 || key->kind == request->kind) &&
            (key->bits == 0 || key->bits == 8 * st_dtype_size(request->dtype)) && (key->threads == 0 || key->threads == request->threads) &&
            (key->backend[0] == '\0' ? st_is_gpu(caps->backend) : strcmp(key->backend, backend) == 0);
 }
 
+static int applies(const st_table_key *key, const st_rank_request *request, const char *backend, const st_device_caps *caps) {
+    const int64_t k = st_request_width(request);
+    return request->cols >= key->cols_min && request->cols <= key->cols_max && k >= key->k_min && k <= key->k_max &&
+           suits(key, request, backend, caps);
+}
+
+int st_built_in_is_constant(const st_rank_request *least, const st_rank_request *most, const char *backend, const st_device_caps *caps) {
+    for (int32_t number = 1; number <= st_table_entries; number++) {
+        const st_table_key *key = st_table_key_of(number);
+        if (st_area_cuts(key->cols_min, key->cols_max, key->k_min, key->k_max, least, most) && suits(key, least, backend, caps)) return 0;
+    }
+    return 1;
+}
+
 /* The same order of preference as in an installed table. A linear search is fast enough, because plans are cached. */
 int st_built_in_find(const st_rank_request *resolved, const char *backend, const st_device_caps *caps, st_table_entry *entry) {
-    const int64_t rows = resolved->rows < 1 ? 1 : resolved->rows > ST_TABLE_MOST_ROWS ? ST_TABLE_MOST_ROWS : resolved->rows;
+    const int64_t rows = st_table_rows_of(resolved);
     int32_t best = 0;
     if (resolved->kind == ST_FFT && resolved->col_stride != 1) return 0; /* FFTs are measured on contiguous data */
     for (int32_t number = 1; number <= st_table_entries; number++) {
@@ -68,6 +81,12 @@ int st_built_in_find(const st_rank_request *resolved, const char *backend, const
     return take(best, &entry->choice) != 0;
 }
 #else
+/* A header without a list of its entries has nothing for the CPU. */
+int st_built_in_is_constant(const st_rank_request *least, const st_rank_request *most, const char *backend, const st_device_caps *caps) {
+    (void)least, (void)most, (void)backend, (void)caps;
+    return 1;
+}
+
 /* Headers of 0.2.0 and earlier cover only 32-bit selections, name no backend, and write a field that an entry omits as 0. */
 int st_built_in_find(const st_rank_request *resolved, const char *backend, const st_device_caps *caps, st_table_entry *entry) {
     st_choice choice;

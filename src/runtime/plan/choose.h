@@ -13,4 +13,7 @@
  */
 int st_built_in_find(const st_rank_request *resolved, const char *backend, const st_device_caps *caps, st_table_entry *entry);
 
+/* Like st_table_is_constant (table/table.h), for the built-in table and the CPU. */
+int st_built_in_is_constant(const st_rank_request *least, const st_rank_request *most, const char *backend, const st_device_caps *caps);
+
 #endif

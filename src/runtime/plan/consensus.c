@@ -7,12 +7,14 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "base/min_max.h"
 #include "device/choice_fields.h"
 #include "device/gpu_substitutes.h"
 #include "plan/choose.h"
 #include "plan/consensus_inputs.h"
 #include "plan/fallback.h"
 #include "plan/learned_rule_lookup.h"
+#include "spiralk/constancy.h"
 #include "spiralk/softlogic.h"
 #include "table/identity.h"
 
@@ -48,15 +50,16 @@ static int32_t held_value(double given) {
 }
 
 size_t st_consensus_bytes(const st_rule_book *book) {
-    size_t bytes = sizeof(struct scene);
+    size_t bytes = sizeof(struct scene), constancy_bytes = 0;
     int64_t rules = ST_FIELDS; /* the wishes */
     for (int32_t i = 0; i < book->count; i++) {
         const st_spiralk *program = book->texts[i].program;
         bytes += st_prepare_bytes(program);
+        constancy_bytes = st_max(constancy_bytes, st_constancy_bytes(program));
         rules += program->of_kind[ST_STATEMENT_SOFT] + program->of_kind[ST_STATEMENT_PENALTY];
     }
     if (book->learned.count > 0) bytes += LEARNED_BYTES;
-    return bytes + st_soft_most_bytes(rules);
+    return st_max(bytes + st_soft_most_bytes(rules), constancy_bytes);
 }
 
 /*

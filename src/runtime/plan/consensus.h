@@ -26,7 +26,7 @@
 
 #define ST_HINT_WEIGHT 0.05
 
-/* Bytes that evaluating a book's rules takes: those of the block that st_consensus takes from it. */
+/* Bytes that evaluating a book's rules takes: those of the block that st_consensus and cell_sources.c take from it. */
 size_t st_consensus_bytes(const st_rule_book *book);
 
 typedef struct st_agreement {

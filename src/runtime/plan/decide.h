@@ -8,7 +8,7 @@
 #include "plan/peer_hints.h"
 #include "plan/rule_book.h"
 #include "spiralk/learned_line.h"
-#include "table/table.h"
+#include "table/tuned_result.h"
 
 /*
  * Whose learned rule a plan hears: the one that the rule book has for its bucket, none, or one that is given.
@@ -21,6 +21,7 @@ typedef struct st_sources {
     const st_host *host;
     const st_rule_book *rules;
     const st_table_view *table; /* of the device that is planned for */
+    const st_tuned_result *tuned; /* the newest result of st_tune, or NULL; a request that has one gets it as `table` */
     double table_weight;        /* what the table's entry is given before it is scored */
     const char *identity;       /* what device("key") is compared with; NULL: st_device_key's */
     int32_t learned_from;       /* ST_LEARNED_* */
@@ -90,6 +91,7 @@ const char *st_source_name(int32_t source);
  * Plans a resolved request for a device with its caps. chosen NULL: the sources propose; else that Choice is taken, whose
  * (mk, mkd) must be legal (ST_E_ARGUMENT). ST_E_UNSUPPORTED: the device has no kernel for the kind; ST_E_MEMORY, where there are
  * rules or an entry. decision may be NULL, which saves time; it stays empty for a chosen Choice. Reads no file and no environment.
+ * This decides the request by itself. The plan that its calls run is st_decide_in_cell's (cell_sources.h).
  */
 st_status st_decide(const st_registered *device, const st_device_caps *caps, const st_rank_request *resolved,
                     const st_sources *sources, const st_choice *chosen, st_plan *plan, st_decision *decision);

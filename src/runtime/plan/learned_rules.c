@@ -7,6 +7,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "rank/call_form.h"
 #include "rank/request.h"
 #include "spiraltorch/spiralk.h"
 
@@ -63,6 +64,7 @@ st_status st_learned_index_take(const st_host *host, char *text, size_t bytes, s
                                         bucket->kept, number,        (uint32_t)at,    (uint32_t)length};
         const st_status status = add(rules, &place);
         if (status != ST_OK) return status;
+        rules->has_lengths |= (st_form_in(bucket->device) & ST_FORM_LENGTHS) != 0;
         memset(text + at, ' ', length);
     }
     if (rules->count == 0) return ST_OK;

@@ -24,6 +24,7 @@ typedef struct st_learned_place {
 typedef struct st_learned_index {
     st_host host;
     int32_t count;
+    int32_t has_lengths;             /* 1: some line is for calls with lengths */
     st_learned_place *places;        /* sorted by bucket */
     char *text;                      /* the file's */
     _Atomic(st_spiralk *) *programs; /* one per line, compiled at first use */

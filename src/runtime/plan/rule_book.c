@@ -7,13 +7,27 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
+#include "rank/call_form.h"
 #include "spiralk/lexer.h"
+#include "spiralk/program.h"
 
 struct st_rule_memory {
     st_host host;
     size_t bytes;
     _Atomic(void *) block; /* NULL while a plan has it */
 };
+
+/* device("key") tests a prefix, so a key may stop anywhere in the suffix of a form. */
+static int names_lengths(const st_spiralk *program) {
+    const char *suffix = st_form_suffix(ST_FORM_LENGTHS);
+    for (const st_node *node = program->nodes; node < program->nodes + program->node_count; node++) {
+        if (node->operation != ST_OP_DEVICE) continue;
+        const char *end = program->keys + node->a + node->b;
+        for (size_t bytes = 1; bytes <= strlen(suffix) && bytes <= (size_t)node->b; bytes++)
+            if (memcmp(end - bytes, suffix, bytes) == 0) return 1;
+    }
+    return 0;
+}
 
 st_status st_rule_book_add(const st_host *host, st_rule_book *book, const char *name, uint32_t kinds, const char *text, size_t bytes) {
     st_spiralk_error error = {.struct_size = sizeof error};
@@ -25,6 +39,7 @@ st_status st_rule_book_add(const st_host *host, st_rule_book *book, const char *
     if (status != ST_OK) return status;
     memcpy(added->name, shown, sizeof added->name);
     added->kinds = kinds;
+    book->names_lengths |= names_lengths(added->program);
     book->count++;
     return ST_OK;
 }
@@ -52,7 +67,7 @@ st_status st_rule_book_add_file(const st_host *host, st_rule_book *book, const c
 void st_rule_book_clear(st_rule_book *book) {
     st_learned_index_clear(&book->learned);
     for (int32_t i = 0; i < book->count; i++) st_spiralk_free(book->texts[i].program);
-    book->count = 0;
+    book->count = book->names_lengths = 0;
     if (book->memory == NULL) return;
     const st_host host = book->memory->host;
     st_release(&host, atomic_load(&book->memory->block), book->memory->bytes);

@@ -27,6 +27,7 @@ typedef struct st_rule_book {
     st_rule_text texts[ST_RULE_TEXTS]; /* where several decide a field, the last of them holds */
     int32_t soft;                      /* 1: soft rules are heard */
     int32_t mode;                      /* how their weights add up, softlogic.h's ST_SOFT_* */
+    int32_t names_lengths;             /* 1: some program's device("...") may hold only for calls with lengths */
     char learned_name[ST_SHOWN_PATH_BYTES]; /* the file that has them */
     st_learned_index learned;
     st_rule_memory *memory;            /* for evaluating them; NULL: every plan allocates its own */

@@ -118,7 +118,21 @@ typedef struct st_table_result {
 void st_table_find(const st_table_view *view, const st_rank_request *resolved, int has_lengths, const st_device_caps *caps,
                    st_table_result *result);
 
-/* The same for a query, among all entries, whatever device they name: what a generated header answers. NULL: none. */
+/*
+ * Returns 1 if st_table_find gives the same for all resolved requests that are like `least`, with columns and k from its own to those of
+ * `most`. 0 means that some entry, which need not be the one that is found, ends in that range.
+ */
+int st_table_is_constant(const st_table_view *view, const st_rank_request *least, const st_rank_request *most, const st_device_caps *caps);
+
+/* Whether an entry's area covers some, but not all, of the columns and k from those of `least` to those of `most`. */
+static inline int st_area_cuts(int64_t cols_min, int64_t cols_max, int64_t k_min, int64_t k_max, const st_rank_request *least,
+                               const st_rank_request *most) {
+    const int covers_some = cols_min <= most->cols && cols_max >= least->cols && k_min <= most->k && k_max >= least->k;
+    const int covers_all = cols_min <= least->cols && cols_max >= most->cols && k_min <= least->k && k_max >= most->k;
+    return covers_some && !covers_all;
+}
+
+/* Like st_table_find for a query, among all entries, whatever device they name: what a generated header answers. NULL: none. */
 const st_table_entry *st_table_find_any(const st_table *table, const st_table_query *query);
 
 /*
@@ -146,5 +160,11 @@ int st_rows_nearer(int64_t r, int64_t a, int64_t b);
 enum { ST_TABLE_MOST_THREADS = 4096 };
 #define ST_TABLE_MOST_ROWS ((int64_t)1 << 31)
 #define ST_TABLE_MOST_COLS ((int64_t)1 << 62)
+
+/* A request's rows, within the range that entries can name. */
+static inline int64_t st_table_rows_of(const st_rank_request *resolved) {
+    if (resolved->rows < 1) return 1;
+    return resolved->rows > ST_TABLE_MOST_ROWS ? ST_TABLE_MOST_ROWS : resolved->rows;
+}
 
 #endif

@@ -468,8 +468,8 @@ static void test_failing_while_planning(void **state) {
             }
     }
     assert_true(refused[0][0] == 0 && refused[0][1] == 0 && refused[0][2] > 3);
-    /* An explanation plans twice: to see that no GPU could be faster, and to record the decision. */
-    if (turns == 2) assert_true(refused[1][0] == 1 && refused[1][1] == 2);
+    /* A plan decides two corners of its cell. An explanation plans to see that no GPU could be faster, again, and records a decision. */
+    if (turns == 2) assert_true(refused[1][0] == 2 && refused[1][1] == 5);
 }
 
 /* A hard statement of so many operators, and another. */
