@@ -118,11 +118,12 @@ def limit_memory():
     resource.setrlimit(resource.RLIMIT_DATA, (150 << 20, 150 << 20))
 
 
-@pytest.mark.parametrize("code", ["utf-16", "utf-16-le", "utf-16-be"])
+@pytest.mark.parametrize("code", ["utf-16-le", "utf-16-be"])
 def test_utf16(tmp_path, code):
-    """With a byte-order mark and without. What comes out is UTF-8, characters beyond 16 bits too."""
+    """It needs its byte-order mark. What comes out is UTF-8, characters beyond 16 bits too."""
     text = TABLE.replace("bob", "b\N{PILE OF POO}b").replace("\n", "\r\n")
-    data = text.encode(code)
+    assert "UTF-16 without a byte-order mark" in error("topk", *BY_SCORE, "-", input=text.encode(code), status=1)
+    data = ("\ufeff" + text).encode(code)
     (tmp_path / "in.csv").write_bytes(data)
     wanted = BEST.replace("bob", "b\N{PILE OF POO}b")
     assert run("topk", *BY_SCORE, tmp_path / "in.csv", check=0).out == wanted

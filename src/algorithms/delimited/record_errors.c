@@ -204,8 +204,10 @@ st_status st_text_chunk_fail(const st_text_chunk *chunk, const st_record_rules *
     const long long line = (long long)(first_line + st_text_chunk_lines(chunk, rules, chunk->error_at));
     switch (chunk->error) {
         case ST_CHUNK_ERROR_NUL:
-            return st_fail(ST_E_FORMAT, "%s, line %lld: has a NUL byte; is it binary, compressed, or UTF-16? Text is read as UTF-8", file,
-                           line);
+            return st_fail(ST_E_FORMAT,
+                           "%s, line %lld: has a NUL byte; is it binary, or UTF-16 without a byte-order mark? Save it as UTF-8, or with "
+                           "the mark",
+                           file, line);
         case ST_CHUNK_ERROR_LONG: return fail_long(chunk, rules, file, line, first_line);
         case ST_CHUNK_ERROR_OPEN_QUOTE: return st_fail(ST_E_FORMAT, "%s, line %lld: a quote opens and never closes", file, line);
         case ST_CHUNK_ERROR_AFTER_QUOTE:

@@ -98,18 +98,11 @@ static st_status peek(const st_host *host, st_source *source, unsigned char byte
     return st_source_put_back(host, bytes, *count, source);
 }
 
-/*
- * Detects UTF-16 by its byte order mark, or else by zeros in every other byte, since the first line of a table is mostly ASCII. Returns 1
- * for little-endian, 2 for big-endian, and 0 if the text is not UTF-16.
- */
-static int utf16_kind(const unsigned char *bytes, size_t count) {
-    size_t zeros[2] = {0, 0};
-    if (count >= 2 && bytes[0] == 0xff && bytes[1] == 0xfe) return 1;
-    if (count >= 2 && bytes[0] == 0xfe && bytes[1] == 0xff) return 2;
-    for (size_t i = 0; i < count; i++) zeros[i % 2] += bytes[i] == 0;
-    const size_t most = count / 2 - count / 8; /* about three quarters of the 16-bit units must have a zero byte */
-    if (count < 4 || (zeros[0] > 0) == (zeros[1] > 0)) return 0;
-    return zeros[1] >= most ? 1 : zeros[0] >= most ? 2 : 0;
+/* Converts the source to UTF-8 if its first bytes are the byte-order mark of UTF-16. */
+static st_status decode_utf16(const st_host *host, const unsigned char *bytes, size_t count, st_source *source) {
+    const int is_little_endian = count >= 2 && bytes[0] == 0xff && bytes[1] == 0xfe;
+    const int is_big_endian = count >= 2 && bytes[0] == 0xfe && bytes[1] == 0xff;
+    return is_little_endian || is_big_endian ? st_source_from_utf16(host, is_big_endian, source) : ST_OK;
 }
 
 static st_status add_decoders(const st_host *host, const char *member, int data, st_source *source) {
@@ -127,8 +120,7 @@ static st_status add_decoders(const st_host *host, const char *member, int data,
     if (status != ST_OK || data != ST_DATA_TEXT) return status;
     if (packed != 0 && count >= ST_NPY_MAGIC_BYTES && memcmp(bytes, st_npy_magic, ST_NPY_MAGIC_BYTES) == 0)
         return st_fail(ST_E_FORMAT, "%s: holds a .npy array, not text; say that its format is npy", source->name);
-    const int utf16 = utf16_kind(bytes, count);
-    return utf16 != 0 ? st_source_from_utf16(host, utf16 == 2, source) : ST_OK;
+    return decode_utf16(host, bytes, count, source);
 }
 
 /*
@@ -188,7 +180,9 @@ st_status st_source_read_text(const st_host *host, st_source *source, size_t mos
     *text = NULL;
     *size = *count = 0;
     st_status status = peek(host, source, bytes, &seen);
-    const int utf16 = status == ST_OK ? utf16_kind(bytes, seen) : 0;
-    if (utf16 != 0) status = st_source_from_utf16(host, utf16 == 2, source);
+    if (status == ST_OK && seen >= 2 && (bytes[0] == 0) != (bytes[1] == 0))
+        return st_fail(ST_E_FORMAT, "%s: has a NUL byte; is it UTF-16 without a byte-order mark? Save it as UTF-8, or with the mark",
+                       source->name);
+    if (status == ST_OK) status = decode_utf16(host, bytes, seen, source);
     return status == ST_OK ? st_source_read_up_to(host, source, most, text, size, count) : status;
 }

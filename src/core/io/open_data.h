@@ -17,7 +17,10 @@ st_status st_source_open_data(const st_host *host, const char *path, int data, s
 /* The same, for a pipe that ends early once is_cut returns nonzero. */
 st_status st_source_open_cuttable(const st_host *host, const char *path, int data, int32_t (*is_cut)(void), st_source *source);
 
-/* Like st_source_read_up_to, but converts UTF-16 to UTF-8. `most` counts converted bytes. Truncated UTF-16 gives ST_E_FORMAT. */
+/*
+ * Like st_source_read_up_to, but converts UTF-16 to UTF-8. `most` counts converted bytes. UTF-16 that is truncated, or has
+ * no byte-order mark, gives ST_E_FORMAT.
+ */
 st_status st_source_read_text(const st_host *host, st_source *source, size_t most, void **text, size_t *size, size_t *count);
 
 #endif
