@@ -218,7 +218,7 @@ int st_cli_rank(int argc, char **argv) {
         {"nan", 0, ST_OPTION_WORD, "RULE",
          "where NaN ranks: greatest (default), least, last (after all\nnumbers), or error", &job.nan_rule, 0, 0,
          st_setup_nan_rules, &job.nan_given},
-        {"by", 0, ST_OPTION_TEXT, "NAME|N", "text: select within each group of records that agree in these columns, such as host,day",
+        {"by", 0, ST_OPTION_TEXT, "NAME|N[,...]", "text: select within each group of records that agree in these columns, such as host,day",
          &setup.text.options.by, 0, 0, NULL, NULL},
         {"each", 0, ST_OPTION_TEXT, "STATISTIC",
          "text: with --by, rank the groups by their sum, mean, count, median,\nmin, max, or a percentile such as p99 or p99.9",

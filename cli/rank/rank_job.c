@@ -66,13 +66,11 @@ void st_job_note(st_rank_job *job, const char *format, ...) {
     if (job->quiet) {
         return;
     }
-    char text[512];
+    st_progress_hide(&job->input.progress);
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(text, sizeof text, format, arguments);
+    st_cli_print_message(job->command, format, arguments);
     va_end(arguments);
-    st_progress_hide(&job->input.progress);
-    fprintf(stderr, "spiraltorch %s: %s\n", job->command, text);
 }
 
 st_job_rows st_job_part(const st_rank_job *job, const st_job_rows *rows, int64_t first, int64_t most) {

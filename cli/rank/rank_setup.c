@@ -48,8 +48,8 @@ int32_t st_setup_options(st_setup *setup, st_option *options) {
          NULL, NULL},
         {"cols", 0, ST_OPTION_NUMBER, "N", "number of elements per row of raw binary", &setup->input.cols, 1, INT64_MAX, NULL,
          NULL},
-        {"show", 0, ST_OPTION_TEXT, "NAME|N", "text: columns to print instead of the index, such as name,city; 9- is everything from "
-                                              "field 9 on",
+        {"show", 0, ST_OPTION_TEXT, "NAME|N[,...]",
+         "text: columns to print instead of the index, such as name,city; 9- is everything from field 9 on",
          &setup->text.options.show, 0, 0, NULL, NULL},
         {"lines", 0, ST_OPTION_FLAG, NULL, "text: print the header and the selected records unchanged", &setup->lines, 0, 0,
          NULL, NULL},

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "support/repeated_options.h"
 #include "support/short_help.h"
 #include "support/terminal.h"
 
@@ -21,7 +20,7 @@ void st_cli_limit_errors(int is_on) {
     atomic_store(&has_printed_error, 0);
 }
 
-static void print_error(const char *command, const char *format, va_list arguments) {
+void st_cli_print_message(const char *command, const char *format, va_list arguments) {
     char text[2048];
     if (limits_errors && atomic_exchange(&has_printed_error, 1)) {
         return;
@@ -46,7 +45,7 @@ static void print_error(const char *command, const char *format, va_list argumen
 int st_cli_usage(const char *command, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
-    print_error(command, format, arguments);
+    st_cli_print_message(command, format, arguments);
     va_end(arguments);
     return ST_CLI_USAGE;
 }
@@ -54,7 +53,7 @@ int st_cli_usage(const char *command, const char *format, ...) {
 int st_cli_fail(const char *command, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
-    print_error(command, format, arguments);
+    st_cli_print_message(command, format, arguments);
     va_end(arguments);
     return ST_CLI_FAILED;
 }
@@ -196,13 +195,44 @@ int st_options_dtype(const char *command, const char *option, const char *text, 
     return *dtype ? ST_CLI_OK : bad_word(command, names, option, text);
 }
 
-/* Also describes the occurrence in *use. value: NULL at the end of the arguments. */
-static int take_value(const st_command *command, const st_option *option, int is_short, const char *value, st_option_use *use) {
+/* Whether the value is a comma-separated list, as its placeholder in --help shows. */
+static int takes_list(const st_option *option) { return strstr(option->value, ",...") != NULL || strcmp(option->value, "LIST") == 0; }
+
+/* The joined values of a repeated option. Like argv, they last as long as the process. */
+typedef struct joined_list {
+    struct joined_list *next;
+    char text[];
+} joined_list;
+
+static joined_list *joined_lists;
+
+static int extend_list(const st_command *command, const st_option *option, const char *value) {
+    const char **const list = option->target;
+    /* The space keeps the values of --null -999 --null 9 from looking like a number with a decimal comma. */
+    const char *const separator = strcmp(option->name, "null") == 0 ? ", " : ",";
+    const size_t size = strlen(*list) + strlen(separator) + strlen(value) + 1;
+    joined_list *const joined = malloc(sizeof *joined + size);
+    if (!joined) {
+        return st_cli_fail(command->name, "out of memory");
+    }
+    snprintf(joined->text, size, "%s%s%s", *list, separator, value);
+    joined->next = joined_lists;
+    joined_lists = joined;
+    *list = joined->text;
+    return ST_CLI_OK;
+}
+
+/* value: NULL at the end of the arguments. has_value: for each option of the command, whether it has been given one. */
+static int take_value(const st_command *command, const st_option *option, int is_short, const char *value, char *has_value) {
     char name[64];
-    *use = (st_option_use){option, value, is_short};
     option_name(option, is_short, name);
     if (!value) {
         return st_cli_usage(command->name, "%s: a value is missing; write %s %s", name, name, option->value);
+    }
+    const int is_repeated = has_value[option - command->options];
+    has_value[option - command->options] = 1;
+    if (option->kind == ST_OPTION_TEXT && is_repeated && takes_list(option)) {
+        return extend_list(command, option, value);
     }
     if (option->kind == ST_OPTION_TEXT) {
         *(const char **)option->target = value;
@@ -248,7 +278,7 @@ static int take_flag(const st_option *option) {
 /* ---- reading --------------------------------------------------------------------------------------------------------
  */
 
-static int read_long(const st_command *command, int argc, char **argv, int *position, st_option_use *use) {
+static int read_long(const st_command *command, int argc, char **argv, int *position, char *has_value) {
     const char *text = argv[*position] + 2;
     const char *equals = strchr(text, '=');
     size_t length = equals ? (size_t)(equals - text) : strlen(text);
@@ -269,9 +299,9 @@ static int read_long(const st_command *command, int argc, char **argv, int *posi
             return take_flag(option);
         }
         if (equals) {
-            return take_value(command, option, 0, equals + 1, use);
+            return take_value(command, option, 0, equals + 1, has_value);
         }
-        return take_value(command, option, 0, ++*position < argc ? argv[*position] : NULL, use);
+        return take_value(command, option, 0, ++*position < argc ? argv[*position] : NULL, has_value);
     }
     const char *nearest = nearest_option(command, text, length);
     if (nearest) {
@@ -289,7 +319,7 @@ static int has_long_help(int argc, char **argv, int position) {
     return position < argc;
 }
 
-static int read_short(const st_command *command, int argc, char **argv, int *position, st_option_use *use) {
+static int read_short(const st_command *command, int argc, char **argv, int *position, char *has_value) {
     const char *text = argv[*position] + 1;
     while (*text) {
         const st_option *option = NULL;
@@ -321,15 +351,14 @@ static int read_short(const st_command *command, int argc, char **argv, int *pos
             return st_cli_usage(command->name, "-%s: no such option; did you mean --%s?", text, slipped);
         }
         if (text[1]) {
-            return take_value(command, option, 1, text + 1 + (text[1] == '='), use);
+            return take_value(command, option, 1, text + 1 + (text[1] == '='), has_value);
         }
-        return take_value(command, option, 1, ++*position < argc ? argv[*position] : NULL, use);
+        return take_value(command, option, 1, ++*position < argc ? argv[*position] : NULL, has_value);
     }
     return ST_CLI_OK;
 }
 
-/* uses[i] receives the option that starts at argv[i], if it takes a value. */
-static int read_arguments(const st_command *command, int argc, char **argv, const char **operands, st_option_use *uses) {
+static int read_arguments(const st_command *command, int argc, char **argv, const char **operands, char *has_value) {
     int32_t count = 0;
     for (int32_t i = 0; operands && i < command->operands_high; i++) {
         operands[i] = NULL;
@@ -342,7 +371,7 @@ static int read_arguments(const st_command *command, int argc, char **argv, cons
             continue;
         }
         if (!plain && text[0] == '-' && text[1]) {
-            int status = (text[1] == '-' ? read_long : read_short)(command, argc, argv, &position, &uses[position]);
+            int status = (text[1] == '-' ? read_long : read_short)(command, argc, argv, &position, has_value);
             if (status != ST_CLI_OK) {
                 return status;
             }
@@ -373,15 +402,12 @@ static int read_arguments(const st_command *command, int argc, char **argv, cons
 }
 
 int st_options_read(const st_command *command, int argc, char **argv, const char **operands) {
-    st_option_use *uses = calloc((size_t)argc + 1, sizeof *uses);
-    if (!uses) {
+    char *has_value = calloc((size_t)command->option_count + 1, 1);
+    if (!has_value) {
         return st_cli_fail(command->name, "out of memory");
     }
-    const int status = read_arguments(command, argc, argv, operands, uses);
-    if (status == ST_CLI_OK) {
-        st_repeated_options_note(command, uses, argc);
-    }
-    free(uses);
+    const int status = read_arguments(command, argc, argv, operands, has_value);
+    free(has_value);
     return status;
 }
 

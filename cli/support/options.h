@@ -3,6 +3,7 @@
 #ifndef ST_CLI_OPTIONS_H
 #define ST_CLI_OPTIONS_H
 
+#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -49,7 +50,8 @@ enum { ST_CLI_OK = 0, ST_CLI_FAILED = 1, ST_CLI_USAGE = 2, ST_CLI_INTERRUPTED = 
 
 /*
  * Reads argv[1..]: --name VALUE, --name=VALUE, -k VALUE, -kVALUE, -k=VALUE; options and operands in any order; "--"
- * ends the options; "-" is an operand; the last of a repeated option wins. A value may begin with a dash. Writes up to
+ * ends the options; "-" is an operand. A repeated option adds up if its placeholder is LIST or has ",...", and otherwise the
+ * last wins. A value may begin with a dash. Writes up to
  * operands_high operands, and NULL beyond those given. operands NULL: any number is taken, and argv[1], argv[2], ... become the operands,
  * with a NULL behind the last. Returns ST_CLI_OK, or the exit status; ST_CLI_DONE once --help
  * (-h) is printed, ST_CLI_USAGE once an error is.
@@ -82,6 +84,9 @@ int st_cli_usage(const char *command, const char *format, ...) __attribute__((fo
 
 /* The same for what is no mistake of usage. Returns ST_CLI_FAILED. */
 int st_cli_fail(const char *command, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/* Prints such a line for a function that has variable arguments itself. Control characters become question marks. */
+void st_cli_print_message(const char *command, const char *format, va_list arguments) __attribute__((format(printf, 2, 0)));
 
 /* While this is on, only the first error is printed, since several threads may fail for one cause. */
 void st_cli_limit_errors(int is_on);

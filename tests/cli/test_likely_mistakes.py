@@ -13,36 +13,22 @@ INDEX = pathlib.Path(__file__).parent.parent / "python" / "search" / "version_1.
 
 
 @pytest.mark.parametrize(
-    "command, earlier, last, advice",
+    "command, repeated, once",
     [
-        ("topk -k 1 -c v --each sum", "--by c", "--by i", "--by c,i"),
-        ("quantile -c v", "-p 50 --percentiles=90 -p50", "-p 99", "-p 50,90,99"),
-        ("topk -c v", "--null -999", "--null -1", "--null -999,-1"),
-        ("topk -c v", "--null ?", "--null x", "--null '?,x'"),
-        ("topk -c v", "--null " + "x" * 600, "--null y", None),
-        ("topk -c v", "--show c", "--show i", "--show c,i"),
-        ("topk", "-c i", "-c v", None),
-        ("topk -c v", "-k 1", "-k 2", None),
-        ("topk -c v", "--nan least", "--nan last", None),
+        ("topk -k 9 -c v --each sum", "--by c --by i", "--by c,i"),
+        ("quantile -c v", "--by c --by=i", "--by c,i"),
+        ("quantile -c v", "-p 50 --percentiles=90,0 -p99", "-p 50,90,0,99"),
+        ("topk -c v", "--null 1 --null 4", "--null 1,4"),
+        ("topk -c v", "--show c --show i", "--show c,i"),
+        ("topk", "-c i -c v", "-c v"),
+        ("topk -c v", "-k 1 -k 2", "-k 2"),
+        ("topk -c v", "--ties all --ties first", "--ties first"),
+        (PLAN + " --device cpu", "--rows 3 --rows 2", "--rows 2"),
     ],
-    ids=["by", "percentiles", "null", "quoted", "too long", "show", "column", "number", "word"],
 )
-def test_an_overridden_value_gets_a_note(command, earlier, last, advice):
-    name, value = last.split()
-    repeated = f"{command} {earlier} {last}".split()
-    done = run(*repeated, input=TABLE, check=0)
-    assert done.out == run(*command.split(), name, value, input=TABLE, check=0).out
-    note = f"spiraltorch {repeated[0]}: {name}: is repeated, and only its last value, '{value}', is used"
-    assert done.err == note + (f"; to use all, write {advice}\n" if advice else "\n")
-    assert run(*repeated, "--quiet", input=TABLE, check=0).err == ""
-
-
-def test_repeating_a_flag_or_the_same_value_gets_no_note():
-    assert run("topk", "-c", "v", "--column=v", "--names", "--names", input=TABLE, check=0).err == ""
-
-
-def test_a_command_without_quiet_notes_an_overridden_value():
-    assert "--rows: is repeated" in run(*PLAN.split(), "--rows", 2, "--device", "cpu", check=0).err
+def test_a_repeated_list_adds_up_and_otherwise_the_last_value_wins(command, repeated, once):
+    found, expected = (run(*command.split(), *options.split(), input=TABLE, check=0) for options in (repeated, once))
+    assert (found.out, found.err) == (expected.out, expected.err)
 
 
 def test_words_above_numbers_are_a_header_unless_overridden():
