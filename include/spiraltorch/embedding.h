@@ -71,8 +71,8 @@ typedef struct st_embedding_quality {
 
 /*
  * Trains an embedding (nodes x dimension). Free *points with st_tensor_destroy. quality may be NULL. Nodes without pairs are placed far
- * from all others. Errors: ST_E_ARGUMENT (names the option or pair), ST_E_CAPACITY (too large for memory; checked before training),
- * ST_E_STATE (canceled by options.stops), ST_E_MEMORY.
+ * from all others. Errors: ST_E_ARGUMENT (names the option or pair), ST_E_CAPACITY (too large for memory, or over 100 million pairs of
+ * ancestors; checked before training), ST_E_STATE (canceled by options.stops), ST_E_MEMORY.
  */
 ST_API st_status st_embedding_train(st_context *context, int64_t nodes, int64_t pair_count, const st_embedding_pair *pairs,
                                     const st_embedding_options *options, st_tensor **points, st_embedding_quality *quality);

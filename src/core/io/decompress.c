@@ -35,6 +35,11 @@ enum { ZLIB_OK = 0, ZLIB_END = 1, ZLIB_NO_MEMORY = -4, ZLIB_NO_PROGRESS = -5 };
 /* Values of zlib's windowBits. 15 selects a 32 KiB window. Adding 16 expects a gzip header, and a negative value expects no header. */
 enum { ZLIB_GZIP = 15 + 16, ZLIB_RAW = -15 };
 
+/* ZSTD_d_windowLogMax of zstd.h, and two error codes of zstd_errors.h. */
+enum { ZSTD_WINDOW_LOG_MAX = 100, ZSTD_WINDOW_TOO_LARGE = 16, ZSTD_NO_MEMORY = 64 };
+/* The logarithm of the largest window that zstd can write, as with --long=31. By default, it reads only up to 128 MiB. */
+enum { MAX_WINDOW_LOG = sizeof(size_t) > 4 ? 31 : 30 };
+
 /* ZSTD_inBuffer and ZSTD_outBuffer of zstd.h. */
 typedef struct zstd_in {
     const void *bytes;
@@ -64,7 +69,8 @@ struct st_decompressor {
     size_t (*zstd_run)(void *frames, zstd_out *out, zstd_in *in);
     size_t (*zstd_reset)(void *frames, int what);
     size_t (*zstd_close)(void *frames);
-    unsigned (*zstd_is_error)(size_t code);
+    size_t (*zstd_set)(void *frames, int parameter, int value);
+    int (*zstd_error_code)(size_t code); /* 0 if the code is no error */
     const char *(*zstd_error)(size_t code);
 };
 
@@ -131,15 +137,17 @@ static st_status open_zlib(st_decompressor *unpacker) {
 
 static st_status open_zstd(st_decompressor *unpacker) {
     static const char *const names[] = {"libzstd.so.1", "libzstd.1.dylib", "/opt/homebrew/lib/libzstd.1.dylib", NULL};
-    const wanted_function wanted[] = {{"ZSTD_createDCtx", &unpacker->zstd_open},  {"ZSTD_decompressStream", &unpacker->zstd_run},
-                                      {"ZSTD_DCtx_reset", &unpacker->zstd_reset}, {"ZSTD_freeDCtx", &unpacker->zstd_close},
-                                      {"ZSTD_isError", &unpacker->zstd_is_error}, {"ZSTD_getErrorName", &unpacker->zstd_error}};
+    const wanted_function wanted[] = {{"ZSTD_createDCtx", &unpacker->zstd_open},         {"ZSTD_decompressStream", &unpacker->zstd_run},
+                                      {"ZSTD_DCtx_reset", &unpacker->zstd_reset},        {"ZSTD_freeDCtx", &unpacker->zstd_close},
+                                      {"ZSTD_getErrorCode", &unpacker->zstd_error_code}, {"ZSTD_getErrorName", &unpacker->zstd_error},
+                                      {"ZSTD_DCtx_setParameter", &unpacker->zstd_set}};
     if (!open_library(unpacker, names, wanted, sizeof wanted / sizeof wanted[0]))
         return st_fail(ST_E_UNSUPPORTED, "%s: is compressed, and zstd is not installed (Debian: libzstd1); or unpack it first",
                        unpacker->name);
     /* This uses zstd's own allocator, because custom allocators are available only in its unstable API. */
     unpacker->frames = unpacker->zstd_open();
     if (unpacker->frames == NULL) return st_fail(ST_E_MEMORY, "no memory to unpack %s", unpacker->name);
+    (void)unpacker->zstd_set(unpacker->frames, ZSTD_WINDOW_LOG_MAX, MAX_WINDOW_LOG);
     unpacker->is_open = 1;
     return ST_OK;
 }
@@ -186,7 +194,12 @@ static st_status run_zstd(st_decompressor *unpacker, const void *in, size_t *use
     zstd_in from = {in, *used, 0};
     zstd_out to = {out, *made, 0};
     const size_t answer = unpacker->zstd_run(unpacker->frames, &to, &from);
-    if (unpacker->zstd_is_error(answer)) return fail_damaged(unpacker, unpacker->zstd_error(answer));
+    const int error = unpacker->zstd_error_code(answer);
+    if (error == ZSTD_NO_MEMORY) return st_fail(ST_E_MEMORY, "no memory for the zstd window of %s; unpack it first", unpacker->name);
+    if (error == ZSTD_WINDOW_TOO_LARGE)
+        return st_fail(ST_E_FORMAT, "%s: its zstd window is over the limit of %d GiB; compress it with --long=%d or less", unpacker->name,
+                       1 << (MAX_WINDOW_LOG - 30), MAX_WINDOW_LOG);
+    if (error != 0) return fail_damaged(unpacker, unpacker->zstd_error(answer));
     *used = from.at;
     *made = to.at;
     *is_end = answer == 0;

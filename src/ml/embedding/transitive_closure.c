@@ -153,6 +153,9 @@ static int64_t climb(const walk *way, int64_t from, const float *importance, int
     return count;
 }
 
+/* A chain of n nodes has n^2 / 2 pairs, so a small file could otherwise take all memory, and days of training. */
+enum { MAX_PAIRS = 100000000 };
+
 st_status st_hierarchy_close(st_hierarchy *of, uint64_t most_bytes) {
     st_blocks own = {.host = of->blocks.host};
     const walk way = {of->above_start, of->above, st_blocks_take(&own, of->nodes, sizeof(int64_t)),
@@ -163,11 +166,10 @@ st_status st_hierarchy_close(st_hierarchy *of, uint64_t most_bytes) {
     st_status status = ST_OK;
     for (int64_t i = 0; i < of->nodes && !own.failed && !of->blocks.failed && status == ST_OK; i++) {
         start[i + 1] = start[i] + climb(&way, i, NULL, NULL, NULL);
-        if ((uint64_t)start[i + 1] > most_bytes / of_pair)
-            status = st_fail(ST_E_CAPACITY,
-                             "the first %lld of %lld nodes have %lld ancestors: too many to fit in memory; give fewer links, "
-                             "or only those to near ancestors with direct_links 0",
-                             (long long)i + 1, (long long)of->nodes, (long long)start[i + 1]);
+        if (start[i + 1] > MAX_PAIRS || (uint64_t)start[i + 1] > most_bytes / of_pair)
+            status = st_fail(ST_E_CAPACITY, "the first %lld of %lld nodes have %lld ancestors: %s; embed a smaller or shallower hierarchy",
+                             (long long)i + 1, (long long)of->nodes, (long long)start[i + 1],
+                             start[i + 1] > MAX_PAIRS ? "over the limit of 100 million pairs" : "too many to fit in memory");
     }
     if (status == ST_OK && !of->blocks.failed) {
         above = st_blocks_take(&of->blocks, start[of->nodes], sizeof *above);

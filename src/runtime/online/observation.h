@@ -59,7 +59,7 @@ typedef struct st_log_callbacks {
 
 /*
  * Passes each line to the callbacks, in order. Reads the file `path`, or both default logs if it is NULL. A missing log counts as empty.
- * Errors: ST_E_IO, ST_E_MEMORY, or ST_E_UNSUPPORTED if parser is NULL.
+ * Errors: ST_E_IO (also for a log of over 8 MiB), ST_E_MEMORY, or ST_E_UNSUPPORTED if parser is NULL.
  */
 st_status st_log_read(const st_host *host, const st_json_parser *parser, const char *path, st_log_callbacks *callbacks);
 

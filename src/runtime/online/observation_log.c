@@ -85,8 +85,12 @@ static st_status read_one(const st_host *host, const st_json_parser *parser, con
     size_t size = 0, count = 0;
     st_status status = is_own ? st_source_open_file(path, &source) : st_source_open(path, &source);
     if (status != ST_OK) return status;
-    /* Read up to twice the rotation size, because concurrent writers can make a log grow slightly beyond it. */
-    status = st_source_read_up_to(host, &source, 2 * (size_t)ST_LOG_BYTES, &text, &size, &count);
+    /* Twice the rotation size is allowed, because concurrent writers can make a log grow slightly beyond it. */
+    const size_t limit = 2 * (size_t)ST_LOG_BYTES;
+    status = st_source_read_up_to(host, &source, limit + 1, &text, &size, &count);
+    if (status == ST_OK && count > limit)
+        status = st_fail(ST_E_IO, "%s: is over %zu MiB, the limit for a log; split it between lines, and replay each part", source.name,
+                         limit >> 20);
     st_source_close(&source);
     if (status == ST_OK) parse_lines(parser, text, count, callbacks);
     st_release(host, text, size);

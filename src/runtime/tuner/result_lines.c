@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fail.h"
 #include "base/fnv.h"
 #include "device/choice_fields.h"
 
@@ -156,4 +157,9 @@ const char *st_line_at(const char *text, size_t bytes, size_t *at, size_t *lengt
 int st_finding_read(const char *line, size_t length, st_survey_finding *finding) {
     uint64_t numbers[MOST_NUMBERS];
     return finding_of(numbers, read_numbers(line, length, MOST_NUMBERS, numbers), finding);
+}
+
+st_status st_findings_check_size(const char *file, size_t bytes) {
+    if (bytes <= ST_MOST_FINDING_BYTES) return ST_OK;
+    return st_fail(ST_E_FORMAT, "%s: is over %d MiB, the limit for tuning results", file, ST_MOST_FINDING_BYTES >> 20);
 }

@@ -17,6 +17,9 @@
 /* The maximum size in bytes of one line, and of a file of results that is read. */
 enum { ST_MOST_LINE = 8192, ST_MOST_FINDING_BYTES = 256 << 20 };
 
+/* Returns ST_E_FORMAT if a file of tuning results has more than ST_MOST_FINDING_BYTES. */
+st_status st_findings_check_size(const char *file, size_t bytes);
+
 /* Appends a line to a file of *size bytes, and updates *size. Errors: ST_E_IO. */
 st_status st_line_write(const st_whole_file *file, int64_t *size, const char *text, size_t bytes);
 

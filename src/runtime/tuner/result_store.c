@@ -248,7 +248,10 @@ st_status st_finding_store_read_file(const st_host *host, const char *path, cons
     if (status != ST_OK) {
         return status;
     }
-    status = st_source_read_up_to(host, &source, (size_t)ST_MOST_FINDING_BYTES, &text, &size, &count);
+    status = st_source_read_up_to(host, &source, (size_t)ST_MOST_FINDING_BYTES + 1, &text, &size, &count);
+    if (status == ST_OK) {
+        status = st_findings_check_size(source.name, count);
+    }
     if (status == ST_OK) {
         status = read_either(store, text != NULL ? text : "", count, device, source.name);
     }
@@ -262,7 +265,10 @@ st_status st_finding_store_read(const st_host *host, st_finding_store *store) {
     void *text = NULL;
     size_t size = 0, count = 0;
     *store = (st_finding_store){.host = *host};
-    st_status status = st_state_read(host, ST_FINDINGS_FILE, (size_t)ST_MOST_FINDING_BYTES, path, &text, &size, &count);
+    st_status status = st_state_read(host, ST_FINDINGS_FILE, (size_t)ST_MOST_FINDING_BYTES + 1, path, &text, &size, &count);
+    if (status == ST_OK && text != NULL) {
+        status = st_findings_check_size(st_show_path(shown, path), count);
+    }
     if (status == ST_OK && text != NULL) {
         status = st_finding_store_read_text(store, text, count, st_show_path(shown, path));
     }

@@ -115,8 +115,7 @@ st_status st_survey_load(st_survey *survey, const char *path, const char *signat
     if (status != ST_OK) return status;
     if ((status = st_source_open(path, &source)) != ST_OK) return status;
     status = st_source_read_up_to(&survey->host, &source, (size_t)ST_MOST_FINDING_BYTES + 1, &text, &room, &bytes);
-    if (status == ST_OK && bytes > ST_MOST_FINDING_BYTES)
-        status = st_fail(ST_E_FORMAT, "%s: is too long for a tuner's state", source.name);
+    if (status == ST_OK) status = st_findings_check_size(source.name, bytes);
     if (status == ST_OK) status = st_survey_read_text(survey, text, bytes, signature, source.name);
     st_release(&survey->host, text, room);
     st_source_close(&source);

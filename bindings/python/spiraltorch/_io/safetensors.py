@@ -15,6 +15,8 @@ import typing
 from .._tensor.tensor import Tensor
 from . import stored_dtypes
 
+MAX_HEADER_BYTES = 100_000_000  # the format's own limit
+
 
 def is_valid_name(name: str) -> bool:
     """Whether a tensor can have this name: the header is UTF-8, and one name in it is reserved."""
@@ -34,6 +36,8 @@ def content(tensors: typing.Mapping[str, Tensor], metadata: typing.Mapping[str, 
         at = end
     text = json.dumps(header, ensure_ascii=False).encode()
     text += b" " * (-len(text) % 8)
+    if len(text) > MAX_HEADER_BYTES:
+        raise ValueError("the names and metadata take over 100 MB, the limit of a safetensors header; save them in several files")
     yield len(text).to_bytes(8, "little") + text
     for _, tensor in ordered:
         yield from stored_dtypes.bytes_of(tensor)
@@ -105,6 +109,8 @@ def read(file: typing.BinaryIO, size: int, metadata: dict[str, str] | None = Non
     length = int.from_bytes(file.read(8), "little")
     if length > size - 8:
         raise ValueError("its header would be longer than the file")
+    if length > MAX_HEADER_BYTES:
+        raise ValueError("its header is over 100 MB, the limit of the format")
     try:
         header = json.loads(file.read(length).decode(), object_pairs_hook=_object, parse_constant=_reject_constant)
     except RecursionError:
