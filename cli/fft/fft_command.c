@@ -237,7 +237,7 @@ static int transform(const fft_args *want, st_signal *signal, st_context *contex
 
 static int execute(const fft_args *want) {
     st_input input;
-    st_signal signal = {.command = name, .quiet = want->quiet};
+    st_signal signal = {.command = name, .quiet = want->quiet, .needs_even_rows = needs_all_rows(want) && (want->time || want->rate_text)};
     st_context *context = NULL;
     int status = read_signal(want, &input, &signal);
     if (status == ST_CLI_OK) status = create_context(want, &input, &context);

@@ -13,13 +13,10 @@
 static size_t number_bytes(const st_signal *signal) { return (size_t)st_dtype_size(signal->dtype) * (1 + (size_t)signal->is_complex); }
 
 void st_signal_note(const st_signal *signal, const char *format, ...) {
-    char text[1024];
     va_list arguments;
-    if (signal->quiet) return;
     va_start(arguments, format);
-    vsnprintf(text, sizeof text, format, arguments);
+    if (!signal->quiet) st_cli_print_message(signal->command, format, arguments);
     va_end(arguments);
-    st_cli_fail(signal->command, "%s", text);
 }
 
 /* ---- reading --------------------------------------------------------------------------------------------------------------- */
@@ -108,8 +105,7 @@ static int read_text(st_signal *signal, st_input *input) {
         }
         numbers += block.count;
     }
-    const int64_t empty_lines = input->records - input->missing - numbers; /* at the end, they are not samples */
-    mark_lost(signal, &count, input->records - empty_lines);
+    mark_lost(signal, &count, numbers + input->missing); /* empty lines at the end are not samples */
     st_progress_hide(&input->progress);
     st_input_note_minutes(input);
     if (input->options.text.column != NULL) snprintf(signal->names[0], sizeof signal->names[0], "%s", input->about.column);
@@ -196,32 +192,26 @@ void st_signal_reverse(st_signal *signal) {
 }
 
 void st_signal_keep_real(st_signal *signal) {
-    const int64_t count = signal->is_complex ? signal->outer * signal->cols * signal->inner : 0;
-    for (int64_t i = 0; i < count; i++) {
-        if (signal->dtype == ST_F64)
-            ((double *)signal->numbers)[i] = ((const double *)signal->numbers)[2 * i];
-        else
-            ((float *)signal->numbers)[i] = ((const float *)signal->numbers)[2 * i];
-    }
+    const size_t count = signal->is_complex ? (size_t)(st_signal_rows(signal) * signal->cols) : 0;
+    const size_t size = (size_t)st_dtype_size(signal->dtype);
+    for (size_t i = 1; i < count; i++) memcpy((char *)signal->numbers + i * size, (const char *)signal->numbers + 2 * i * size, size);
     signal->is_complex = 0;
 }
 
+static double element_at(const st_signal *signal, int64_t at) {
+    return signal->dtype == ST_F64 ? ((const double *)signal->numbers)[at] : (double)((const float *)signal->numbers)[at];
+}
+
 void st_signal_at(const st_signal *signal, int64_t row, int64_t place, double *real, double *imaginary) {
-    const int64_t at = st_signal_place(signal, row, place);
-    const int64_t step = 1 + signal->is_complex, next = signal->is_complex;
-    if (signal->dtype == ST_F64) {
-        *real = ((const double *)signal->numbers)[at * step];
-        *imaginary = next ? ((const double *)signal->numbers)[at * step + 1] : 0;
-    } else {
-        *real = ((const float *)signal->numbers)[at * step];
-        *imaginary = next ? ((const float *)signal->numbers)[at * step + 1] : 0;
-    }
+    const int64_t at = st_signal_place(signal, row, place) * (1 + signal->is_complex);
+    *real = element_at(signal, at);
+    *imaginary = signal->is_complex ? element_at(signal, at + 1) : 0;
 }
 
 int st_signal_line(const st_signal *signal, int64_t row, double *line) {
     const int64_t first = st_signal_place(signal, row, 0);
     for (int64_t i = 0, at = first; i < signal->cols; i++, at += signal->inner) {
-        line[i] = signal->dtype == ST_F64 ? ((const double *)signal->numbers)[at] : (double)((const float *)signal->numbers)[at];
+        line[i] = element_at(signal, at);
         if (!isfinite(line[i]))
             return st_cli_fail(signal->command, "row %lld, position %lld is %s, which has no frequencies; fill it in", (long long)row,
                                (long long)i, isnan(line[i]) ? "nan" : "infinite");

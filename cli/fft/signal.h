@@ -15,8 +15,8 @@ enum { ST_SIGNAL_COLUMNS = 64, ST_SIGNAL_NAME = 64 };
 /* An array viewed as three-dimensional, with the shape (outer, cols, inner). The transforms run along the middle axis, of length cols. */
 typedef struct st_signal {
     const char *command;
-    int32_t quiet;
-    st_dtype dtype; /* ST_F32 or ST_F64 */
+    int32_t quiet, needs_even_rows; /* the latter: a time column that shows lost rows is an error */
+    st_dtype dtype;                 /* ST_F32 or ST_F64 */
     int32_t is_complex, dims, along;
     int64_t shape[8];
     int64_t outer, cols, inner;

@@ -131,8 +131,8 @@ static void note_repairs(const st_signal *signal, const timeline *line) {
 }
 
 static void note_assumptions(const st_signal *signal, const timeline *line, double step) {
-    char day[32], argument[ST_TIME_ARGUMENT];
-    st_time_argument(line->column.name, argument);
+    char day[32], quoted[ST_TIME_ARGUMENT];
+    const char *const argument = st_time_argument(line->column.name, quoted);
     note_repairs(signal, line);
     if (line->is_sequence) st_signal_note(signal, "the header's Increment gives a sample rate of %.7g Hz", 1 / signal->interval);
     if (line->column.unit[0] != '\0' && !line->is_in_seconds && !is_labeled_seconds(&line->column))
@@ -228,6 +228,17 @@ static void take_places(st_signal *signal, timeline *line, const usual_step *usu
     line->column.times.offsets = NULL;
 }
 
+/* Returns 0 for up to 1%. Jitter makes some steps longer and others shorter, so both the long steps and the span must show a loss. */
+static double count_lost_rows(const st_times *times, double step, double span) {
+    double in_gaps = 0;
+    for (int64_t i = 1; i < times->count; i++) {
+        const double steps = fabs(times->offsets[i] - times->offsets[i - 1]) / step;
+        if (steps > 1.75) in_gaps += round(steps) - 1;
+    }
+    const double lost = fmin(in_gaps, round(span) + 1 - (double)times->count);
+    return 100 * lost > lost + (double)times->count ? lost : 0;
+}
+
 /* Uses times that rise or fall throughout. A column that no option names must also look like times. */
 static int use_times(st_signal *signal, const st_input *table, timeline *line, int is_named) {
     const st_times *times = &line->column.times;
@@ -241,10 +252,17 @@ static int use_times(st_signal *signal, const st_input *table, timeline *line, i
         signal->time.falls = st_times_fall(times);
         if (!is_named) return ST_CLI_OK;
     }
+    char quoted[ST_TIME_ARGUMENT];
+    const char *const name = line->column.name, *const argument = st_time_argument(name, quoted);
+    const int fits_memory = isfinite(1 / step) && span <= fmax(LEAST_SPAN, SPAN_A_ROW * (double)times->count);
+    const int are_times = is_named ? fits_memory : line->is_in_seconds || usual.is_regular || usual.is_grid;
+    const double lost = signal->needs_even_rows && are_times && !usual.is_rounded ? count_lost_rows(times, step, span) : 0;
+    if (lost > 0)
+        return st_cli_fail(signal->command,
+                           "%s: column %s shows that %.0f of %.0f rows are lost, which would distort the result; --time %s --peaks K, "
+                           "without --window none, uses the times, and --time none with --rate takes the rows as evenly spaced",
+                           table->name, name, lost, lost + (double)times->count, argument);
     if (!is_named && !line->is_dates && !usual.is_regular) {
-        char argument[ST_TIME_ARGUMENT];
-        const char *const name = line->column.name;
-        st_time_argument(name, argument);
         if (usual.is_grid && !usual.is_rounded && span > (double)times->count)
             st_signal_note(signal, "even spacing is assumed; if column %s has their times, some are lost: add --time %s", name, argument);
         else if (line->is_in_seconds && !usual.is_rounded)
@@ -252,14 +270,14 @@ static int use_times(st_signal *signal, const st_input *table, timeline *line, i
         signal->time.falls = (line->is_in_seconds || usual.is_rounded || usual.is_grid) && st_times_fall(times);
         return ST_CLI_OK;
     }
-    if (isfinite(1 / step) && span <= fmax(LEAST_SPAN, SPAN_A_ROW * (double)times->count)) {
+    if (fits_memory) {
         note_assumptions(signal, line, step);
         take_places(signal, line, &usual);
         return ST_CLI_OK;
     }
     if (is_named)
         return st_cli_fail(signal->command, "%s: column %s spans %.0f steps with %lld rows; split the file at its pauses", table->name,
-                           line->column.name, span, (long long)times->count);
+                           name, span, (long long)times->count);
     signal->time.falls = st_times_fall(times);
     st_signal_note(signal, "column %s spans %.0f steps with %lld rows, so even spacing is assumed; split the file at its pauses",
                    line->column.name, span, (long long)times->count);
@@ -332,22 +350,21 @@ static void describe_turn(const st_signal *signal, const st_input *table, const 
 
 static const char unused[] = "the first column is not used as times, so even spacing is assumed";
 
-static void note_unused(const st_signal *signal, const char *reason) { st_signal_note(signal, "%s: %s", unused, reason); }
-
-/* Whether plain numbers move in one direction in all but a few steps, as times with a misplaced row do. */
-static int is_nearly_sorted(const st_times *times) {
+/*
+ * Unsorted times are an error if --time names them, and so are shuffled dates. Otherwise they get a note, unless they may be no times at
+ * all. Plain numbers are taken for times if they move in one direction in all but a few steps.
+ */
+static int reject_turn(const st_signal *signal, const st_input *table, const timeline *line, int64_t turn, int is_named) {
+    const st_times *times = &line->column.times;
     const int direction = st_times_fall(times) ? -1 : 1;
     const int64_t along = st_times_count_steps(times, direction), against = st_times_count_steps(times, -direction);
-    return against > 0 && against <= 2 + times->count / 100 && 10 * along >= 9 * times->count;
-}
-
-/* Unsorted times are an error if --time names them. Otherwise they get a note, unless they may be no times at all. */
-static int reject_turn(const st_signal *signal, const st_input *table, const timeline *line, int64_t turn, int is_named) {
-    if (!is_named && !line->is_in_seconds && !is_nearly_sorted(&line->column.times)) return ST_CLI_OK;
+    const int is_shuffled = against > 2 + times->count / 100;
+    if (!is_named && !line->is_in_seconds && (against == 0 || is_shuffled || 10 * along < 9 * times->count)) return ST_CLI_OK;
     char reason[REASON];
     describe_turn(signal, table, line, turn, reason);
-    if (is_named) return st_cli_fail(signal->command, "%s, %s", table->name, reason);
-    note_unused(signal, reason);
+    if (is_named || (line->is_dates && is_shuffled))
+        return st_cli_fail(signal->command, "%s, %s; --time none takes the rows as they stand", table->name, reason);
+    st_signal_note(signal, "%s: %s", unused, reason);
     return ST_CLI_OK;
 }
 
@@ -355,17 +372,19 @@ static int reject_gaps(const st_signal *signal, const st_input *table, const tim
     char reason[REASON];
     snprintf(reason, sizeof reason, "column %s does not have one time per sample", line->column.name);
     if (is_named) return st_cli_fail(signal->command, "%s: %s; name another, or give only --rate", table->name, reason);
-    if (line->column.cells != ST_CELLS_NUMBERS && line->column.times.count > 0) note_unused(signal, reason);
+    if (line->column.cells != ST_CELLS_NUMBERS && line->column.times.count > 0) st_signal_note(signal, "%s: %s", unused, reason);
     return ST_CLI_OK;
 }
 
-/* For a first column that could not be read. The last message says why. */
-static void note_unread_dates(const st_signal *signal, const st_input *table) {
-    char note[1024];
-    snprintf(note, sizeof note, "%s: %s", unused, st_last_message());
+/* For a time column that could not be read: an error if --time names it, and otherwise a note if it begins with a date. */
+static int reject_unread(const st_signal *signal, const st_input *table, st_status status, int is_named) {
     st_input named = {.options = table->options};
     named.options.column_word = "time";
+    if (is_named) return st_input_fail_text(&named, status);
+    char note[1024];
+    snprintf(note, sizeof note, "%s: %s", unused, st_last_message());
     if (!signal->quiet && st_time_cells_begin_with_date(table, "1")) st_input_note(&named, NULL, note);
+    return ST_CLI_OK;
 }
 
 static int settle(st_signal *signal, const st_input *table, timeline *line, int is_named) {
@@ -391,15 +410,7 @@ static int settle(st_signal *signal, const st_input *table, timeline *line, int 
 static int read_and_settle(st_signal *signal, const st_input *table, timeline *line, const char *column, const char *format) {
     const st_status read = st_time_cells_read(table, column != NULL ? column : "1", format, &line->column);
     if (st_cli_interrupted()) return ST_CLI_INTERRUPTED;
-    if (read != ST_OK && column == NULL) {
-        note_unread_dates(signal, table);
-        return ST_CLI_OK;
-    }
-    if (read != ST_OK) {
-        st_input named = {.options = table->options};
-        named.options.column_word = "time";
-        return st_input_fail_text(&named, read);
-    }
+    if (read != ST_OK) return reject_unread(signal, table, read, column != NULL);
     line->is_sequence = signal->interval > 0 && line->reading == ST_TIME_AS_AUTO && strcasecmp(line->column.unit, "Sequence") == 0;
     const int status = settle(signal, table, line, column != NULL);
     if ((column != NULL || line->is_sequence) && signal->time.step > 0) {

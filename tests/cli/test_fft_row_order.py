@@ -88,12 +88,14 @@ def test_time_none_keeps_the_order_of_the_rows():
 @pytest.mark.parametrize("rows", [ROWS, KEPT], ids=["even", "lost"])
 def test_plots_are_the_same_for_either_order(tmp_path, time, rows):
     chirp, images = np.sin(ROWS**2 / 400), []
+    transform = [] if time and rows is KEPT else ["-o", "c.npy"]  # with a rate, it refuses lost rows
     for order in (rows, rows[::-1]):
-        done = run("fft", "-c", "x", *time, "--picture", "a.png", "--spectrogram", "b.png", "-o", "c.npy", "-",
+        done = run("fft", "-c", "x", *time, "--picture", "a.png", "--spectrogram", "b.png", *transform, "-",
                    input=table(DATES, order, chirp), cwd=tmp_path)
         if "cannot draw plots" in done.err or "not installed" in done.err:
             pytest.skip("this build draws no plots")
-        np.testing.assert_allclose(np.load(tmp_path / "c.npy"), np.fft.fft(chirp[order]), atol=1e-10)
+        if transform:
+            np.testing.assert_allclose(np.load(tmp_path / "c.npy"), np.fft.fft(chirp[order]), atol=1e-10)
         images.append([(tmp_path / name).read_bytes() for name in ("a.png", "b.png")])
     assert images[0] == images[1]
 
@@ -102,7 +104,7 @@ SWAPPED = np.r_[:100, 101, 100, 102:480]
 UNUSED = {
     "swapped dates": (DATES, SWAPPED, "line 103: the time in column t repeats, changes direction"),
     "swapped numbers": (ROWS / 4, SWAPPED, "sort the rows by time"),
-    "shuffled dates": (DATES, np.random.default_rng(2).permutation(480), "sort the rows by time"),
+    "one date": (["2024-03-01"] * 480, ROWS, "sort the rows by time"),
     "unknown clock change": (stamps("%Y-%m-%d %H:%M", 600)[:200] + stamps("%Y-%m-%d %H:%M", 600)[194:], ROWS, "if the clock was set back"),
     "unreadable date": (DATES[:300] + ["soon"] + DATES[301:], ROWS, "line 302"),
     "many missing dates": ([date if i % 4 < 3 else "" for i, date in enumerate(DATES)], ROWS, "does not have one time per sample"),
@@ -117,6 +119,16 @@ def test_unused_times_get_a_note(name):
     assert "the first column is not used as times, so even spacing is assumed" in said and reason in said
     plain, said = peaks(table(times, rows), "--time", "none")
     assert np.array_equal(found, plain) and said == ""
+
+
+@NAMED
+def test_shuffled_dates_are_an_error(time):
+    shuffled = np.random.default_rng(2).permutation(480)
+    message = error("fft", "-c", "x", *time, "--peaks", 1, "--quiet", "-", input=table(DATES, shuffled), status=1)
+    assert "sort the rows by time" in message and "--time none" in message
+    assert peaks(table(DATES, np.sort(shuffled)), *time)[0][0] == pytest.approx([1, 1])
+    as_they_stand = table([DATES[i] for i in shuffled], ROWS)
+    assert peaks(as_they_stand, "--time", "none")[0][0] == pytest.approx([1, 1])
 
 
 @pytest.mark.parametrize("first", [ROWS % 24, np.sin(ROWS / 100), ["word"] * 480], ids=["hour of the day", "a wave", "text"])

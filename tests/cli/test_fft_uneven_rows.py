@@ -1,0 +1,68 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The outputs of fft that assume even spacing refuse rows that are known to be uneven."""
+
+import json
+
+import numpy as np
+import pytest
+from cli_program import error, run
+
+ROWS = np.arange(2000)
+TONE = np.sin(2 * np.pi * 0.12 * ROWS)  # 120 Hz at 1000 rows a second
+A_FIFTH = np.random.default_rng(1).choice(ROWS[1:-1], 400, replace=False)
+EVEN_OUTPUTS = pytest.mark.parametrize("output", ["", "--density", "--differint 1", "--peaks 1 --window none"])
+RATES = pytest.mark.parametrize("rate", ["--time t", "--rate 1000"])
+
+
+def table(times, values):
+    return "t,x\n" + "".join(f"{time},{value}\n" for time, value in zip(times, values, strict=True))
+
+
+def without(lost):
+    kept = np.delete(ROWS, lost)
+    return table(kept / 1000, TONE[kept])
+
+
+def fft(text, options):
+    return json.loads(run("fft", "--json", *options.split(), input=text, check=0).out)
+
+
+def strongest_density(text, options):
+    found = fft(text, f"--density {options}")
+    return found["frequencies"][np.argmax(found["densities"][0])]
+
+
+@EVEN_OUTPUTS
+@RATES
+@pytest.mark.parametrize("lost", [A_FIFTH, ROWS[7::20], ROWS[500:521]], ids=["a fifth", "a twentieth", "one pause"])
+def test_lost_rows_are_refused(output, rate, lost):
+    message = error("fft", "-q", "-c", "x", *rate.split(), *output.split(), input=without(lost), status=1)
+    assert f"column t shows that {len(lost)} of 2000 rows are lost" in message
+    assert "--time t --peaks K" in message and "--time none with --rate" in message
+
+
+def test_the_ways_out_for_lost_rows():
+    assert fft(without(A_FIFTH), "-c x --time t --peaks 1")["peaks"][0][0]["frequency"] == pytest.approx(120)
+    working_days = [day for day in range(2800) if day % 7 < 5]
+    assert strongest_density(table(working_days, TONE), "-c x --time none --rate 1000") == pytest.approx(120, abs=2)
+
+
+@RATES
+def test_one_percent_may_be_lost(rate):
+    assert strongest_density(without(ROWS[500:520]), f"-c x {rate}") == pytest.approx(120, abs=2)
+
+
+def test_without_a_rate_frequencies_are_per_row():
+    assert len(fft(without(A_FIFTH), "-c x")["real"][0]) == 1600
+
+
+@RATES
+@pytest.mark.parametrize("jitter", [0.05, 0.2, 0.45])
+def test_jitter_is_no_loss(rate, jitter):
+    times = (ROWS + np.random.default_rng(1).uniform(-jitter, jitter, len(ROWS))) / 1000
+    assert strongest_density(table(times, TONE), f"-c x {rate}") == pytest.approx(120, abs=3)
+
+
+def test_months_are_no_loss():
+    months = [f"{1850 + row // 12}-{row % 12 + 1:02}-01" for row in ROWS]
+    assert strongest_density(table(months, TONE), "-c x --rate 1000") == pytest.approx(120, abs=2)
