@@ -8,55 +8,53 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "spiraltorch/io.h"
 #include "spiraltorch/number.h"
+#include "support/escape_text.h"
 #include "support/options.h"
 
 /* ---- writing ---- */
 
-static void put_quoted(FILE *out, const char *name) {
-    if (name[0] != '"' && strpbrk(name, "\t\r\n") == NULL) {
-        fputs(name, out);
-        return;
-    }
-    putc('"', out);
-    for (; *name != '\0'; name++) {
-        if (*name == '"') putc('"', out);
-        putc(*name, out);
-    }
-    putc('"', out);
-}
-
 /*
  * Writes a name with each whitespace character replaced by '_', and adds the result to the set `words`, which lets the caller count
- * collisions. Returns whether any character was replaced.
+ * collisions. Returns whether any character was replaced, or -1 if out of memory.
  */
-static int put_word(FILE *out, const char *name, st_names *words) {
-    const size_t length = strlen(name);
+static int put_word(FILE *out, st_name_form form, const char *name, st_names *words) {
     char *word = strdup(name);
-    int is_changed = 0;
-    for (size_t i = 0; i < length; i++) {
-        const int is_blank = name[i] == ' ' || (name[i] >= '\t' && name[i] <= '\r');
-        putc(is_blank ? '_' : name[i], out);
-        if (is_blank && word != NULL) word[i] = '_';
-        is_changed |= is_blank;
-    }
-    if (word != NULL) st_names_add(words, word, length); /* only a note depends on it */
+    if (word == NULL) return -1;
+    for (char *at = word; (at = strpbrk(at, " \t\n\v\f\r")) != NULL;) *at = '_';
+
+    /* The word2vec format has no quotes. */
+    if (form == ST_NAME_ON_TERMINAL)
+        st_name_print(out, form, word, (int64_t)strlen(word));
+    else
+        fputs(word, out);
+
+    st_names_add(words, word, strlen(word)); /* only a note depends on it */
+    const int is_changed = strcmp(word, name) != 0;
     free(word);
     return is_changed;
 }
 
-static void put_lines(FILE *out, int32_t format, const st_names *names, const st_tensor *points, int64_t *changed, st_names *words) {
+/* Returns the number of names that the format changes, or -1 if out of memory. */
+static int64_t put_lines(FILE *out, int32_t format, const st_names *names, const st_tensor *points, st_names *words) {
+    const st_name_form form = out == stdout && isatty(STDOUT_FILENO) ? ST_NAME_ON_TERMINAL : ST_NAME_IN_FILE;
+    int64_t changed = 0;
     const int64_t cols = st_tensor_cols(points);
     const float *row = st_tensor_data(points);
     char number[32];
     if (format == ST_PLACES_WORD2VEC) fprintf(out, "%lld %lld\n", (long long)names->count, (long long)cols);
     for (int64_t i = 0; i < names->count; i++, row += st_tensor_row_stride(points)) {
-        if (format == ST_PLACES_WORD2VEC)
-            *changed += put_word(out, st_names_at(names, i), words);
-        else
-            put_quoted(out, st_names_at(names, i));
+        const char *const name = st_names_at(names, i);
+        if (format == ST_PLACES_WORD2VEC) {
+            const int is_changed = put_word(out, form, name, words);
+            if (is_changed < 0) return -1;
+            changed += is_changed;
+        } else {
+            st_name_print(out, form, name, (int64_t)strlen(name));
+        }
         for (int64_t j = 0; j < cols; j++) {
             const int32_t length = st_format_element(ST_F32, &row[j], number);
             putc(format == ST_PLACES_WORD2VEC ? ' ' : '\t', out);
@@ -64,10 +62,11 @@ static void put_lines(FILE *out, int32_t format, const st_names *names, const st
         }
         putc('\n', out);
     }
+    return changed;
 }
 
 static void report_changed_names(const char *command, int64_t changed, int64_t same) {
-    if (changed == 0) return;
+    if (changed <= 0) return;
     fprintf(stderr, "spiraltorch %s: %lld name%s with spaces, written as _ because the word2vec format requires it\n", command,
             (long long)changed, changed == 1 ? "" : "s");
     if (same > 0)
@@ -77,20 +76,20 @@ static void report_changed_names(const char *command, int64_t changed, int64_t s
 int st_coordinates_write(const char *command, const char *path, int32_t format, const st_names *names, const st_tensor *points, int quiet) {
     char *text = NULL;
     size_t size = 0;
-    int64_t changed = 0;
     st_names words = {0};
     FILE *out = path != NULL ? open_memstream(&text, &size) : stdout;
-    if (out != NULL) put_lines(out, format, names, points, &changed, &words);
+    const int64_t changed = out != NULL ? put_lines(out, format, names, points, &words) : -1;
     if (!quiet && format == ST_PLACES_WORD2VEC) report_changed_names(command, changed, names->count - words.count);
     st_names_free(&words);
-    if (path == NULL) return ST_CLI_OK; /* main.c checks standard output for write errors */
+    /* main.c checks standard output for write errors. */
+    if (path == NULL) return changed < 0 ? st_cli_fail(command, "out of memory") : ST_CLI_OK;
     int status = ST_CLI_OK;
 #ifdef _WIN32
     const int is_whole = out != NULL && st_windows_close_text(out, &text, &size) == 0;
 #else
     const int is_whole = out != NULL && fclose(out) == 0;
 #endif
-    if (!is_whole)
+    if (!is_whole || changed < 0)
         status = st_cli_fail(command, "%s: out of memory for its text", path);
     else if (st_file_write(NULL, path, text, size) != ST_OK)
         status = st_cli_fail(command, "%s", st_last_message());

@@ -14,6 +14,7 @@
 #include "rank/rank_setup.h"
 #include "spiraltorch/embedding.h"
 #include "support/clock.h"
+#include "support/escape_text.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/paths.h"
@@ -165,7 +166,12 @@ static int print_neighbours(const embed_args *want, st_context *context, const s
     } else {
         const st_status found = k > 0 ? st_embedding_nearest(context, points, -1, 1, &node, k, neighbours, distances) : ST_OK;
         if (found != ST_OK) status = st_input_fail(name, found);
-        for (int64_t i = 0; i < k && found == ST_OK; i++) printf("%s\t%.6g\n", st_names_at(names, neighbours[i]), distances[i]);
+        const st_name_form form = isatty(STDOUT_FILENO) ? ST_NAME_ON_TERMINAL : ST_NAME_IN_PIPE;
+        for (int64_t i = 0; i < k && found == ST_OK; i++) {
+            const char *const neighbour = st_names_at(names, neighbours[i]);
+            st_name_print(stdout, form, neighbour, (int64_t)strlen(neighbour));
+            printf("\t%.6g\n", distances[i]);
+        }
     }
     free(neighbours);
     free(distances);

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "io/sink_forms.h"
+#include "support/escape_text.h"
 #include "support/interrupt.h"
 #include "support/options.h"
-#include "text/escape_text.h"
 
 /* Returns a cell's text. Line -1 is the header. */
 static const char *cell_of(const st_columns *columns, int64_t line, int32_t column, int is_table, char text[ST_HEADING_BYTES]) {
@@ -30,10 +30,9 @@ static void print_line(const st_columns *columns, int64_t line, const int *width
     if (line < 0) st_terminal_bold(1);
     for (int32_t i = 0; i < columns->count; i++) {
         const char *const cell = cell_of(columns, line, i, widths != NULL, text);
-        if (widths != NULL)
-            printf("%s%*s%s", i > 0 ? "  " : "", widths[i] - width_of(cell), "", cell);
-        else
-            printf("%s%s", i > 0 ? "\t" : "", cell);
+        if (widths != NULL) printf("%s%*s", i > 0 ? "  " : "", widths[i] - width_of(cell), "");
+        if (widths != NULL) st_name_print(stdout, ST_NAME_ON_TERMINAL, cell, (int64_t)strlen(cell));
+        if (widths == NULL) printf("%s%s", i > 0 ? "\t" : "", cell); /* a pipe gets only numbers */
     }
     if (line < 0) st_terminal_bold(0);
     putchar('\n');

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "support/escape_text.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/standard_output.h"
@@ -21,18 +22,15 @@ int st_sink_stdout_failed(void) {
 
 static int digits(int64_t number) { return snprintf(NULL, 0, "%lld", (long long)number); }
 
-/* What is printed for an index: a text in one piece, or the number. */
-static const char *show_index(const st_sink *sink, int64_t index, char shown[256]) {
+/* What is printed for an index: its name, or else the number, which is written to `number`. */
+static const char *show_index(const st_sink *sink, int64_t index, char number[32]) {
     const char *name = sink->options.index == NULL ? NULL : st_index_name(sink->options.index, index);
-    if (name == NULL) {
-        st_format_element(ST_I64, &index, shown);
-        return shown;
-    }
-    if (strpbrk(name, "\t\r\n") == NULL) return name;
-    snprintf(shown, 256, "%s", name); /* lines end with each neighbour; --json has all of it */
-    for (char *at = shown; (at = strpbrk(at, "\t\r\n")) != NULL;) *at = ' ';
-    return shown;
+    if (name != NULL) return name;
+    st_format_element(ST_I64, &index, number);
+    return number;
 }
+
+static int width_of(const char *name) { return st_shown_width(name, (int64_t)strlen(name)); }
 
 static void widen(int *width, int needed) { *width = needed > *width ? needed : *width; }
 
@@ -47,7 +45,9 @@ static void print_cells(const st_sink *sink, const char *row, const char *positi
     if (sink->options.rows != 1) {
         printf("%*s  ", sink->widths[0], row);
     }
-    printf("%*s  %*s  %*s", sink->widths[1], position, sink->widths[2], index, sink->widths[3], value);
+    printf("%*s  %*s", sink->widths[1], position, sink->widths[2] - width_of(index), "");
+    st_name_print(stdout, ST_NAME_ON_TERMINAL, index, (int64_t)strlen(index));
+    printf("  %*s", sink->widths[3], value);
 }
 
 static void measure(st_sink *sink, int64_t count, const void *values, const int64_t *indices) {
@@ -55,8 +55,7 @@ static void measure(st_sink *sink, int64_t count, const void *values, const int6
     widen(&sink->widths[0], digits(sink->row));
     widen(&sink->widths[1], digits(sink->position + count - 1));
     for (int64_t i = 0; i < count; i++) {
-        char shown[256];
-        widen(&sink->widths[2], (int)strlen(show_index(sink, indices[i], shown)));
+        widen(&sink->widths[2], width_of(show_index(sink, indices[i], text)));
         widen(&sink->widths[3], format_value(sink, values, i, text));
     }
 }
@@ -97,7 +96,7 @@ static int print_piece(st_sink *sink, int64_t count, const void *values, const i
         }
     }
     for (int64_t i = 0; i < count; i++) {
-        char row[32], position[32], shown[256], value[32];
+        char row[32], position[32], shown[32], value[32];
         int64_t place = sink->position + i;
         st_format_element(ST_I64, &sink->row, row);
         st_format_element(ST_I64, &place, position);
@@ -108,7 +107,11 @@ static int print_piece(st_sink *sink, int64_t count, const void *values, const i
             putchar('\t');
             fputs(position, stdout);
             putchar('\t');
-            fputs(index, stdout);
+            if (index == shown) {
+                fputs(index, stdout);
+            } else {
+                st_name_print(stdout, ST_NAME_IN_PIPE, index, (int64_t)strlen(index));
+            }
             putchar('\t');
             fputs(value, stdout);
             putchar('\n');

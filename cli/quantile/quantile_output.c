@@ -14,12 +14,12 @@
 #include "io/sink_forms.h"
 #include "quantile/quantile_file.h"
 #include "rank/unit_warnings.h"
+#include "support/escape_text.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/paths.h"
 #include "support/terminal.h"
 #include "text/entries.h"
-#include "text/escape_text.h"
 #include "text/text_output.h"
 
 static int fail_spill(const st_quantile_out *out) { return st_result_spill_failed(out->input->options.command, out->folder); }
@@ -114,7 +114,7 @@ static int print_table(st_quantile_out *out) {
             const int is_name = out->input->is_text && i < leading(out), pad = out->widths[i] - st_shown_width(text, length);
             if (i > 0) fputs("  ", stdout);
             if (!is_name) printf("%*s", pad, "");
-            st_shown_print(text, length);
+            st_name_print(stdout, ST_NAME_ON_TERMINAL, text, length);
             if (is_name) printf("%*s", pad, "");
         }
         if (line == 0) st_terminal_bold(0);

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "support/escape_text.h"
 #include "support/options.h"
-#include "text/escape_text.h"
 
 static const char no_break_space[] = "\xc2\xa0";
 

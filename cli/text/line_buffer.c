@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "io/sink_forms.h"
+#include "support/escape_text.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/parallel_tasks.h"
@@ -14,7 +15,7 @@
 enum { TASK_NUMBERS = 2048, TASKS_PER_THREAD = 4, MAX_TASKS = 256 };
 
 void st_line_add_field(st_line_buffer *buffer, const char *text, int64_t length) {
-    const size_t needed = buffer->used + (size_t)length + 1;
+    const size_t needed = buffer->used + 2 * (size_t)length + 3; /* the name, if it is all quotes, and the tab */
     if (needed > buffer->capacity) {
         char *grown = buffer->has_failed ? NULL : realloc(buffer->bytes, 2 * needed);
         buffer->has_failed = grown == NULL;
@@ -22,13 +23,8 @@ void st_line_add_field(st_line_buffer *buffer, const char *text, int64_t length)
         buffer->bytes = grown;
         buffer->capacity = 2 * needed;
     }
-    char *to = buffer->bytes + buffer->used;
-    for (int64_t i = 0; i < length; i++) {
-        to[i] = text[i];
-        if (text[i] == '\t' || text[i] == '\n' || text[i] == '\r') to[i] = ' ';
-    }
-    to[length] = '\t';
-    buffer->used = needed;
+    buffer->used += st_name_format(ST_NAME_IN_PIPE, text, length, buffer->bytes + buffer->used);
+    buffer->bytes[buffer->used++] = '\t';
 }
 
 void st_line_end(st_line_buffer *buffer) {

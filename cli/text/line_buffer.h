@@ -15,7 +15,7 @@ typedef struct st_line_buffer {
     int has_failed; /* out of memory, which printing reports */
 } st_line_buffer;
 
-/* Appends a field and a tab. Tabs and line breaks in the text become spaces. */
+/* Appends a field, written as ST_NAME_IN_PIPE of escape_text.h says, and a tab. */
 void st_line_add_field(st_line_buffer *buffer, const char *text, int64_t length);
 
 /* Ends a line that has at least one field. */

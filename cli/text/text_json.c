@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "io/sink_forms.h"
+#include "support/escape_text.h"
 #include "support/interrupt.h"
 #include "support/options.h"
-#include "text/escape_text.h"
 #include "text/output_formats.h"
 
 static int32_t add_to_spill(void *user, const char *text, uint64_t bytes) { return st_spill_add(user, text, (size_t)bytes); }

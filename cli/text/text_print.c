@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "io/sink_forms.h"
+#include "support/escape_text.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 #include "support/terminal.h"
-#include "text/escape_text.h"
 #include "text/output_formats.h"
 
 typedef struct one_cell {
@@ -87,7 +87,7 @@ static void print_cells(const st_text_out *out, const one_line *line) {
         const int pad = out->widths[i] - width_of(cell);
         if (i > 0) fputs("  ", stdout);
         if (cell->is_text <= 0) printf("%*s", pad, "");
-        st_shown_print(cell->text, cell->length);
+        st_name_print(stdout, ST_NAME_ON_TERMINAL, cell->text, cell->length);
         if (cell->is_text > 0) printf("%*s", pad, "");
     }
 }
@@ -167,14 +167,14 @@ int st_text_out_rows(st_text_out *out, st_context *context, int64_t count, int64
 /* ---- all forms ---------------------------------------------------------------------------------------------------- */
 
 /*
- * Prints a whole input record. On a terminal, invalid UTF-8 and control characters other than tabs are replaced by '?'. To a file or pipe,
- * the record is copied byte for byte.
+ * Prints a whole input record. On a terminal, the text between its tabs is written like a name. To a file or pipe, the record is copied
+ * byte for byte.
  */
 static void print_record(const st_text_out *out, const char *text, int64_t length) {
     while (out->is_terminal && length > 0) {
         const char *tab = memchr(text, '\t', (size_t)length);
         const int64_t part = tab ? tab - text : length;
-        st_shown_print(text, part);
+        st_name_print(stdout, ST_NAME_ON_TERMINAL, text, part);
         if (tab) putchar('\t');
         text += part + (tab != NULL);
         length -= part + (tab != NULL);

@@ -46,7 +46,7 @@ def test_a_numeric_column_that_begins_with_missing_values():
 def test_a_malformed_request_does_not_extend_the_last_field_that_it_has():
     lines = [LOGS["combined"].format(client="192.0.2.7", path="/", size=size, agent=AGENTS[0]) for size in (59, 59, 7)]
     lines.append('192.0.2.9 - - [07/Feb/2024:11:48:51 +0000] "-" 400 0 "-" "-"')
-    assert counts("\n".join(lines) + "\n", 10)[0] == {"59": 2, "7": 1, '"-"': 1}
+    assert counts("\n".join(lines) + "\n", 10)[0] == {"59": 2, "7": 1, '"""-"""': 1}  # the label "-", quoted as in CSV
 
 
 def test_a_stack_trace_does_not_decide():

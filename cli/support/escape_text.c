@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* escape_text.c - prints untrusted text from input files. */
-#include "text/escape_text.h"
+/* escape_text.c - see escape_text.h. */
+#include "support/escape_text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -50,14 +50,54 @@ int st_shown_width(const char *text, int64_t length) {
     return width;
 }
 
-void st_shown_print(const char *text, int64_t length) {
-    int taken;
-    for (int64_t at = 0; at < length; at += taken) {
-        const int bytes = shown(text + at, length - at, &taken);
-        if (bytes > 0) {
-            fwrite(text + at, 1, (size_t)bytes, stdout);
-        } else {
-            putchar('?');
-        }
+static int is_separator(char c) { return c == '\t' || c == '\n' || c == '\r'; }
+
+/* A reader of TSV takes only a leading quote as special, so a name such as 12" mix stays as it is. */
+static int needs_quotes(st_name_form form, const char *text, int64_t length) {
+    if (form == ST_NAME_ON_TERMINAL || length == 0) return 0;
+    for (int64_t at = 0; form == ST_NAME_IN_FILE && at < length; at++)
+        if (is_separator(text[at])) return 1;
+    return text[0] == '"';
+}
+
+/* Writes what stands for the first character of `text`, and returns its size, at most 4. Sets *taken to the bytes to advance by. */
+static inline int put_character(st_name_form form, int is_quoted, const char *text, int64_t length, int *taken, char *to) {
+    *taken = 1;
+    to[0] = is_separator(text[0]) && form != ST_NAME_IN_FILE ? ' ' : text[0];
+    if (is_quoted && text[0] == '"') {
+        to[1] = '"';
+        return 2;
     }
+    if (form != ST_NAME_ON_TERMINAL || is_separator(text[0])) return 1;
+
+    const int bytes = shown(text, length, taken);
+    if (bytes == 0) {
+        to[0] = '?';
+        return 1;
+    }
+    memcpy(to, text, (size_t)bytes);
+    return bytes;
+}
+
+size_t st_name_format(st_name_form form, const char *text, int64_t length, char *to) {
+    const int is_quoted = needs_quotes(form, text, length);
+    size_t used = 0;
+    int taken;
+    if (is_quoted) to[used++] = '"';
+    for (int64_t at = 0; at < length; at += taken)
+        used += (size_t)put_character(form, is_quoted, text + at, length - at, &taken, to + used);
+    if (is_quoted) to[used++] = '"';
+    return used;
+}
+
+void st_name_print(FILE *out, st_name_form form, const char *text, int64_t length) {
+    const int is_quoted = needs_quotes(form, text, length);
+    char character[4];
+    int taken;
+    if (is_quoted) putc('"', out);
+    for (int64_t at = 0; at < length; at += taken) {
+        const int bytes = put_character(form, is_quoted, text + at, length - at, &taken, character);
+        for (int i = 0; i < bytes; i++) putc(character[i], out);
+    }
+    if (is_quoted) putc('"', out);
 }
