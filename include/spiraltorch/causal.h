@@ -279,22 +279,11 @@ typedef struct st_causal_actions {
  */
 ST_API st_status st_causal_plan_advance(st_causal_plan *plan, int64_t now_ns, const st_causal_ending *ending, st_causal_actions *actions);
 
-/* ---- the same without a plan, for serial graphs ---- */
-
 /*
- * Call before each optional stage. left_ns is the time until the deadline, and `used` is the mask of stages whose outputs are available.
- * Writes the stage's time budget to *allowed_ns; 0 means skip it. Errors: ST_E_ARGUMENT, ST_E_STATE (the graph is parallel).
+ * Reports an end that no plan sees: that of an abandoned call, as ST_CAUSAL_RETURNED or ST_CAUSAL_GAVE_UP. ns is how long the call ran, and
+ * message describes a failure, or is NULL. Errors: ST_E_ARGUMENT.
  */
-ST_API st_status st_causal_decide(st_causal *causal, int32_t number, uint64_t used, int64_t left_ns, int64_t *allowed_ns);
-
-/* Call after each stage that was started. message describes a failure, or is NULL. Errors: ST_E_ARGUMENT. */
 ST_API st_status st_causal_record(st_causal *causal, int32_t number, st_causal_outcome outcome, int64_t ns, const char *message);
-
-/*
- * Call after a successful run. ns has one entry per stage, and only those of required stages are read. Each is the time since the previous
- * stage ended or was due to be abandoned. Errors: ST_E_ARGUMENT.
- */
-ST_API st_status st_causal_finish(st_causal *causal, const int64_t *ns);
 
 #ifdef __cplusplus
 }

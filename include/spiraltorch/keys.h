@@ -106,10 +106,6 @@ ST_API st_status st_key_encoder_key(const st_key_encoder *encoder, int32_t code,
 ST_API st_status st_encode_pairs(st_context *context, const int32_t *first, int32_t first_count, const int32_t *second,
                                  int32_t second_count, int64_t length, int32_t *codes, int32_t *pairs, int64_t *pair_count);
 
-/* st_encode_pairs on the calling thread. host may be NULL. */
-ST_API st_status st_combine_codes(const st_host *host, const int32_t *first, int32_t first_count, const int32_t *second,
-                                  int32_t second_count, int64_t length, int32_t *codes, int32_t *pairs, int64_t *pair_count);
-
 /*
  * One chunk of values. Rows are numbered across all chunks. Always set the stride, because 0 repeats the first element:
  *

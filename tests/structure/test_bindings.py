@@ -21,7 +21,7 @@ NOT_BOUND = {
     r"st_order_statistics(_request_init)?": "values at ranks: Python has quantile and rank_window",
     r"st_moving_request_init_bounds": "the extension sets the same fields after st_moving_request_init",
     r"st_rolling_(request_init|quantiles)": "a special case of st_moving_quantiles, which is called",
-    r"st_key_encoder_\w+|st_combine_codes": "by= encodes whole columns, on the threads of a context",
+    r"st_key_encoder_\w+": "by= encodes whole columns, on the threads of a context",
     r"st_context_create|st_table_read_file": "the same with a parser of JSON, which are called",
     r"st_context_reload": "needs all other calls to rest; the extension makes a new context in its place",
     r"st_(array|text|delimited|npy)_\w+": "files: Python has numpy.load, and mmap for the buffer protocol",

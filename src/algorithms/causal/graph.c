@@ -169,7 +169,6 @@ static st_status append(st_causal *causal, const st_causal_stage *given) {
     connect_stage(causal, stage);
     stage->seen.effect = given->effect;
     stage->recovery.fastest = ST_LONGEST_STAGE_NS;
-    stage->decided = (st_admission){ST_CALL_REGULAR, ST_LONGEST_NS, ST_LONGEST_NS, 0};
     stage->max_abandoned = !causal->is_parallel ? 1 : causal->options.threads < 4 ? 2 : causal->options.threads / 2;
     stage->own = (st_times){.sorted = stage->numbers, .room = ST_OWN_TIMES};
     if (!given->must) stage->rest = (st_times){.sorted = stage->numbers + (size_t)2 * ST_OWN_TIMES, .room = ST_REST_TIMES};

@@ -60,7 +60,6 @@ typedef struct st_stage {
     int32_t threads;               /* how many worker threads run it now */
     int64_t last_run;              /* the last run in which it finished, or began a regular call */
     st_recovery recovery;
-    st_admission decided; /* by the last st_causal_decide that started it */
     float numbers[];      /* storage for own and rest */
 } st_stage;
 

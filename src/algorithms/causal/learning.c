@@ -189,48 +189,20 @@ void st_graph_count_run(st_causal *causal) {
     st_recovery_review_reserves(causal);
 }
 
-/* Required stage i took ns[i], and `extra` passed after the last stage was due. */
-static void learn_required_work(st_causal *causal, const st_schedule *schedule, const double *ns, int64_t extra) {
-    double after[ST_CAUSAL_STAGES];
-    st_schedule_required_paths(schedule, ns, after);
-    for (uint64_t rest = causal->optional; rest != 0; rest &= rest - 1)
-        st_times_add(&causal->stages[st_lowest(rest)]->rest, (int64_t)after[st_lowest(rest)] + extra);
-    st_graph_count_run(causal);
-}
-
 void st_graph_finish(st_causal *causal, const st_schedule *schedule) {
-    double ns[ST_CAUSAL_STAGES];
+    double ns[ST_CAUSAL_STAGES], after[ST_CAUSAL_STAGES];
     int64_t last = 0;
     for (int32_t i = 0; i < schedule->count; i++) {
         const st_step *step = &schedule->steps[i];
         ns[i] = (double)bounded(step->released - step->ready);
         if (step->released > last) last = step->released;
     }
-    learn_required_work(causal, schedule, ns, bounded(schedule->now - last));
-}
 
-/* ---- the interface without a plan ---- */
-
-st_status st_causal_decide(st_causal *causal, int32_t number, uint64_t used, int64_t left_ns, int64_t *allowed_ns) {
-    ST_PLAIN_FLOATS;
-    const st_status status = st_graph_check_number(causal, number);
-    if (status != ST_OK) return status;
-    if (allowed_ns == NULL) return st_fail(ST_E_ARGUMENT, "allowed_ns is NULL");
-    if (causal->stages[number]->given.must)
-        return st_fail(ST_E_ARGUMENT, "%s: is required, so there is nothing to decide", causal->stages[number]->name);
-    if (causal->is_parallel) return st_fail(ST_E_STATE, "the graph is parallel; use st_causal_begin and st_causal_plan_advance");
-    st_step steps[ST_CAUSAL_STAGES];
-    st_graph_lock(causal);
-    st_schedule schedule = st_graph_schedule(causal, left_ns, steps);
-    schedule.decided = st_bit(number) - 1;
-    schedule.used = used;
-    if (st_admit(&schedule, number, &(uint64_t){ST_NOT_SEARCHED}, allowed_ns) != ST_CAUSAL_FATE_USED) *allowed_ns = 0;
-    if (*allowed_ns > 0)
-        causal->stages[number]->decided = (st_admission){st_kind_of_call(&schedule, number), *allowed_ns, schedule.deadline, causal->runs};
-    st_recovery_note_decisions(causal, &schedule, st_bit(number), *allowed_ns > 0 ? st_bit(number) : 0);
-    causal->stages[number]->seen.runs++;
-    st_graph_unlock(causal);
-    return ST_OK;
+    const int64_t extra = bounded(schedule->now - last); /* the time since the last stage was due */
+    st_schedule_required_paths(schedule, ns, after);
+    for (uint64_t rest = causal->optional; rest != 0; rest &= rest - 1)
+        st_times_add(&causal->stages[st_lowest(rest)]->rest, (int64_t)after[st_lowest(rest)] + extra);
+    st_graph_count_run(causal);
 }
 
 st_status st_causal_record(st_causal *causal, int32_t number, st_causal_outcome outcome, int64_t ns, const char *message) {
@@ -240,26 +212,7 @@ st_status st_causal_record(st_causal *causal, int32_t number, st_causal_outcome 
     if ((unsigned)outcome > ST_CAUSAL_GAVE_UP)
         return st_fail(ST_E_ARGUMENT, "outcome: %d; give ST_CAUSAL_USED to ST_CAUSAL_GAVE_UP", (int)outcome);
     st_graph_lock(causal);
-    st_stage *stage = causal->stages[number];
-    const int is_late_end = outcome > ST_CAUSAL_LEFT_BEHIND && stage->behind > 0;
-    st_graph_record(causal, number, stage->given.must || is_late_end ? NULL : &stage->decided, outcome,
-                    outcome == ST_CAUSAL_LEFT_BEHIND ? 0 : ns, message != NULL ? message : "");
-    st_graph_unlock(causal);
-    return ST_OK;
-}
-
-st_status st_causal_finish(st_causal *causal, const int64_t *ns) {
-    ST_PLAIN_FLOATS;
-    if (causal == NULL || ns == NULL) return st_fail(ST_E_ARGUMENT, "causal or ns is NULL");
-    st_step steps[ST_CAUSAL_STAGES];
-    double required[ST_CAUSAL_STAGES] = {0};
-    st_graph_lock(causal);
-    const st_schedule schedule = {.steps = steps, .count = causal->count, .optional = causal->optional};
-    for (int32_t i = 0; i < causal->count; i++) {
-        steps[i].waits = causal->stages[i]->waits;
-        if (causal->stages[i]->given.must) required[i] = (double)bounded(ns[i]);
-    }
-    learn_required_work(causal, &schedule, required, 0);
+    st_graph_record(causal, number, NULL, outcome, outcome == ST_CAUSAL_LEFT_BEHIND ? 0 : ns, message != NULL ? message : "");
     st_graph_unlock(causal);
     return ST_OK;
 }

@@ -92,8 +92,10 @@ static st_status number_pairs(const st_resources *resources, pairing *job) {
     return status;
 }
 
-static st_status check_and_number(const st_resources *resources, const int32_t *first, int32_t first_count, const int32_t *second,
-                                  int32_t second_count, int64_t length, int32_t *codes, int32_t *pairs, int64_t *pair_count) {
+st_status st_encode_pairs(st_context *context, const int32_t *first, int32_t first_count, const int32_t *second, int32_t second_count,
+                          int64_t length, int32_t *codes, int32_t *pairs, int64_t *pair_count) {
+    ST_PLAIN_FLOATS;
+    const st_resources *resources = st_resources_of(context);
     st_stoppable call;
     if (pair_count == NULL) return st_fail(ST_E_ARGUMENT, "pair_count is NULL");
     *pair_count = 0;
@@ -111,19 +113,4 @@ static st_status check_and_number(const st_resources *resources, const int32_t *
     const st_status status = st_stoppable_end(&call, number_pairs(resources, &job));
     if (status == ST_OK) *pair_count = job.result.count;
     return status;
-}
-
-st_status st_encode_pairs(st_context *context, const int32_t *first, int32_t first_count, const int32_t *second, int32_t second_count,
-                          int64_t length, int32_t *codes, int32_t *pairs, int64_t *pair_count) {
-    ST_PLAIN_FLOATS;
-    return check_and_number(st_resources_of(context), first, first_count, second, second_count, length, codes, pairs, pair_count);
-}
-
-st_status st_combine_codes(const st_host *host, const int32_t *first, int32_t first_count, const int32_t *second, int32_t second_count,
-                           int64_t length, int32_t *codes, int32_t *pairs, int64_t *pair_count) {
-    ST_PLAIN_FLOATS;
-    st_resources serial = {.threads = 1};
-    const st_status status = st_host_resolve(host, &serial.host);
-    if (status != ST_OK) return status;
-    return check_and_number(&serial, first, first_count, second, second_count, length, codes, pairs, pair_count);
 }

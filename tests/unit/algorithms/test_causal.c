@@ -15,6 +15,7 @@
 
 #include "../../../bench/deadlines/staged_load.h"
 #include "causal/graph.h"
+#include "causal_setup.h"
 #include "deadline.h"
 #include "failing_host.h"
 #include "sanitized.h"
@@ -42,26 +43,43 @@ typedef struct tally {
     double on_time, effect, possible, reranked;
 } tally;
 
-/* Stages that are left behind stop there, so that their times are never known. */
+/*
+ * Runs a serial graph once, in simulated time, and returns the stages that were used. *left is the ceiling, and becomes what remains of it.
+ * Stages that are left behind stop there, so that their times are never known.
+ */
+static uint64_t run_serially(st_causal *graph, const int64_t *ns, uint64_t failing, int64_t *left) {
+    const int64_t ceiling = *left;
+    st_causal_actions actions = {.struct_size = sizeof actions};
+    st_causal_plan *plan;
+    CHECK(st_causal_begin(graph, ceiling, &plan));
+    CHECK(st_causal_plan_advance(plan, 0, NULL, &actions));
+
+    while (actions.start != 0) {
+        const int32_t i = __builtin_ctzll(actions.start);
+        const int64_t allowed = graph->optional >> i & 1 ? *left - actions.reserve_ns[i] : for_ever;
+        st_causal_ending ending = {.struct_size = sizeof ending, .number = i, .start_ns = ceiling - *left, .ns = ns[i]};
+        if (failing >> i & 1) ending.outcome = ST_CAUSAL_FAILED;
+        if (ns[i] > allowed) ending.outcome = ST_CAUSAL_LEFT_BEHIND, ending.ns = allowed;
+        *left -= ending.ns;
+        CHECK(st_causal_plan_advance(plan, ceiling - *left, &ending, &actions));
+        if (ns[i] > allowed) CHECK(st_causal_record(graph, i, ST_CAUSAL_GAVE_UP, allowed, NULL));
+    }
+    st_causal_plan_destroy(plan);
+    return actions.used;
+}
+
+static void add_answer(st_causal *graph) {
+    CHECK(st_causal_add(graph, &(st_causal_stage){.struct_size = sizeof(st_causal_stage), .name = "answer", .must = 1}, NULL));
+}
+
 static tally simulate(st_causal *graph, uint64_t *random, int requests, double slower) {
     tally sums = {0};
     for (int request = 0; request < requests; request++) {
         double times[LOAD_STAGES];
         int64_t ns[LOAD_STAGES], left = LOAD_CEILING * ms;
-        uint64_t used = 0;
         load_draw(random, times);
-        for (int32_t i = 0; i < LOAD_STAGES; i++) {
-            int64_t allowed = for_ever;
-            ns[i] = (int64_t)(times[i] * 1e6 * (load_effects[i] > 0 ? slower : 1));
-            if (load_effects[i] > 0) CHECK(st_causal_decide(graph, i, used, left, &allowed));
-            if (allowed == 0) continue;
-            if (ns[i] > allowed) CHECK(st_causal_record(graph, i, ST_CAUSAL_LEFT_BEHIND, 0, NULL));
-            CHECK(
-                st_causal_record(graph, i, ns[i] > allowed ? ST_CAUSAL_GAVE_UP : ST_CAUSAL_USED, ns[i] > allowed ? allowed : ns[i], NULL));
-            used |= (uint64_t)(ns[i] <= allowed) << i;
-            left -= ns[i] > allowed ? allowed : ns[i];
-        }
-        CHECK(st_causal_finish(graph, ns));
+        for (int32_t i = 0; i < LOAD_STAGES; i++) ns[i] = (int64_t)(times[i] * 1e6 * (load_effects[i] > 0 ? slower : 1));
+        const uint64_t used = run_serially(graph, ns, 0, &left);
         sums.on_time += left >= 0;
         sums.effect += left >= 0 ? load_effect_of(used) : 0;
         sums.possible += load_possible(times, 0);
@@ -117,7 +135,8 @@ static void test_the_chosen_set_is_the_best(void **state) {
             stages[i].needed = stages[i].input_count = 1;
             CHECK(st_causal_add(graph, &stages[i], NULL));
         }
-        CHECK(st_causal_finish(graph, (int64_t[ST_CAUSAL_OPTIONAL]){0}));
+        add_answer(graph);
+        reserve_nothing(graph);
         double best = 0, found = 0;
         uint64_t below = 0;
         for (int32_t i = 0; i < count; i++) below |= (uint64_t)(influence_of(stages, count, i, 3) < 3) << i;
@@ -131,11 +150,10 @@ static void test_the_chosen_set_is_the_best(void **state) {
             }
             if (time <= ceiling) best = fmax(best, effect);
         }
-        uint64_t used = 0;
-        for (int64_t i = 0, left = ceiling, allowed; i < count; i++) {
-            CHECK(st_causal_decide(graph, (int32_t)i, used, left, &allowed));
-            if (allowed > 0) used |= UINT64_C(1) << i, left -= stages[i].expected_ns, found += stages[i].effect;
-        }
+        int64_t ns[ST_CAUSAL_OPTIONAL + 1] = {0}, left = ceiling;
+        for (int32_t i = 0; i < count; i++) ns[i] = stages[i].expected_ns;
+        const uint64_t used = run_serially(graph, ns, 0, &left);
+        for (int32_t i = 0; i < count; i++) found += used >> i & 1 ? stages[i].effect : 0;
         assert_true(found == best);
         st_causal_destroy(graph);
     }
@@ -143,17 +161,16 @@ static void test_the_chosen_set_is_the_best(void **state) {
 
 static void test_a_stage_that_fails_counts_less(void **state) {
     st_causal *graph = without_waking(0);
-    int64_t allowed;
     (void)state;
     for (int i = 0; i < 2; i++) { /* one of the two fits */
         const st_causal_stage stage = {.struct_size = sizeof stage, .name = &"ab"[i], .effect = 5 - 3 * i, .expected_ns = 6 * ms};
         CHECK(st_causal_add(graph, &stage, NULL));
     }
-    CHECK(st_causal_finish(graph, (int64_t[2]){0}));
+    add_answer(graph);
+    reserve_nothing(graph);
     for (int failures = 0; failures < 4; failures++) { /* 5, then 5 / 2, 5 / 3 and 5 / 4, against 2 */
-        CHECK(st_causal_decide(graph, 0, 0, 10 * ms, &allowed));
-        assert_int_equal(allowed > 0, failures < 2);
-        CHECK(st_causal_record(graph, 0, ST_CAUSAL_FAILED, 6 * ms, "refused"));
+        const uint64_t used = run_serially(graph, (int64_t[]){6 * ms, 6 * ms, 0}, 1, &(int64_t){10 * ms});
+        assert_int_equal(used >> 1 & 1, failures >= 2);
     }
     st_causal_destroy(graph);
 }
@@ -328,7 +345,6 @@ static void test_what_is_refused(void **state) {
     static const char *const words[] = {"parse: the name is taken", "x: input 0 is stage 2", "x: its effect is nan", "x: its effect is -1",
                                         "x: is required, so it cannot depend on expand"};
     st_causal *graph = without_waking(0);
-    int64_t allowed;
     (void)state;
     for (int32_t i = 0; i < 2; i++) CHECK(st_causal_add(graph, (st_causal_stage[]){load_stage(i)}, NULL));
     for (int i = 0; i < 5; i++) {
@@ -351,8 +367,7 @@ static void test_what_is_refused(void **state) {
     }
     assert_refused(st_causal_run(graph, ms, NULL, NULL, NULL), ST_E_ARGUMENT, "the last stage");
     assert_refused(st_causal_adapt(graph, 99, 1), ST_E_ARGUMENT, "number: 99");
-    assert_refused(st_causal_decide(graph, 0, 0, ms, &allowed), ST_E_ARGUMENT, "parse: is required");
-    CHECK(st_causal_decide(graph, 1, 0, ms, &allowed));
+    CHECK(st_causal_record(graph, 1, ST_CAUSAL_RETURNED, ms, NULL));
     assert_refused(st_causal_add(graph, (st_causal_stage[]){load_stage(6)}, NULL), ST_E_STATE, "before the first run");
     st_causal_destroy(graph);
 }

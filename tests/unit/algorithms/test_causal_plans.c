@@ -12,6 +12,7 @@
 #include "../../../bench/deadlines/staged_load.h"
 #include "base/hash64.h"
 #include "causal/graph.h"
+#include "causal_setup.h"
 #include "failing_host.h"
 #include "sanitized.h"
 #include "spiraltorch/causal.h"
@@ -43,9 +44,6 @@ static void add(st_causal *graph, const char *name, double effect, int64_t ns, u
         if ((takes & ~needs) >> i & 1) inputs[stage.input_count++] = i;
     CHECK(st_causal_add(graph, &stage, NULL));
 }
-
-/* Teaches the graph that required stages take no time, so that optional ones get the whole ceiling. */
-static void reserve_nothing(st_causal *graph) { CHECK(st_causal_finish(graph, (int64_t[ST_CAUSAL_STAGES]){0})); }
 
 static st_causal_forecast forecast_of(st_causal_plan *plan) {
     st_causal_forecast forecast = {.struct_size = sizeof forecast};

@@ -375,22 +375,6 @@ static void test_occasional_slow_required_work_stays_reserved(void **state) {
     }
 }
 
-static void test_speculation_without_a_plan(void **state) {
-    static service self;
-    int64_t allowed;
-    (void)state;
-    open_variant(&self, 0, 1, 0, 0.5);
-    CHECK(st_causal_record(self.graph, FIRST, ST_CAUSAL_USED, second, NULL));
-    CHECK(st_causal_finish(self.graph, (int64_t[STAGES]){0}));
-    for (int overruns = 0; overruns < 3; overruns++) { /* this caller ignores the budget */
-        CHECK(st_causal_decide(self.graph, FIRST, 0, ceiling, &allowed));
-        assert_int_equal(allowed, overruns < 2 ? 89 * ms : 0);
-        CHECK(st_causal_record(self.graph, FIRST, ST_CAUSAL_USED, second, NULL));
-        CHECK(st_causal_finish(self.graph, (int64_t[STAGES]){0}));
-    }
-    close_service(&self);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_stage_that_displaces_nothing_is_back_at_once),
@@ -406,7 +390,6 @@ int main(void) {
         cmocka_unit_test(test_one_stall_does_not_end_speculation),
         cmocka_unit_test(test_an_outage_of_a_required_stage_ends_too),
         cmocka_unit_test(test_occasional_slow_required_work_stays_reserved),
-        cmocka_unit_test(test_speculation_without_a_plan),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

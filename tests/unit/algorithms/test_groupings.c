@@ -36,7 +36,7 @@ static void check_pairs(int32_t first_count, int32_t second_count, int32_t used)
     int64_t count;
     assert_int_equal(st_key_encoder_open(NULL, &encoder), ST_OK);
     assert_int_equal(st_key_encoder_add(encoder, &column, expected), ST_OK);
-    assert_int_equal(st_combine_codes(NULL, first, first_count, second, second_count, ROWS, first, pairs[0], &count), ST_OK);
+    assert_int_equal(st_encode_pairs(NULL, first, first_count, second, second_count, ROWS, first, pairs[0], &count), ST_OK);
     assert_int_equal(count, st_key_encoder_count(encoder));
     assert_memory_equal(first, expected, sizeof expected);
     for (int i = 0; i < ROWS; i++) assert_memory_equal(pairs[first[i]], rows[i], sizeof *rows);
@@ -91,12 +91,12 @@ static void test_invalid_arguments(void **state) {
     const double x[] = {1, 2, 3}, half = 0.5;
     int32_t combined[3], pairs[6];
     int64_t count;
-    expect_error(st_combine_codes(NULL, codes, 3, codes, 2, 2, combined, pairs, &count), ST_E_ARGUMENT, "second[1] is 2");
-    expect_error(st_combine_codes(NULL, codes, 900, codes, 900, 3, combined, pairs, &count), ST_E_ARGUMENT, "first[2] is -1");
-    expect_error(st_combine_codes(NULL, codes, 0, codes, 3, 2, combined, pairs, &count), ST_E_ARGUMENT, "first_count is 0");
-    expect_error(st_combine_codes(NULL, codes, 3, codes, 3, -1, combined, pairs, &count), ST_E_ARGUMENT, "length is -1");
-    expect_error(st_combine_codes(NULL, codes, 3, codes, 3, 2, combined, NULL, &count), ST_E_ARGUMENT, "NULL");
-    assert_true(st_combine_codes(NULL, NULL, 0, NULL, 0, 0, NULL, NULL, &count) == ST_OK && count == 0);
+    expect_error(st_encode_pairs(NULL, codes, 3, codes, 2, 2, combined, pairs, &count), ST_E_ARGUMENT, "second[1] is 2");
+    expect_error(st_encode_pairs(NULL, codes, 900, codes, 900, 3, combined, pairs, &count), ST_E_ARGUMENT, "first[2] is -1");
+    expect_error(st_encode_pairs(NULL, codes, 0, codes, 3, 2, combined, pairs, &count), ST_E_ARGUMENT, "first_count is 0");
+    expect_error(st_encode_pairs(NULL, codes, 3, codes, 3, -1, combined, pairs, &count), ST_E_ARGUMENT, "length is -1");
+    expect_error(st_encode_pairs(NULL, codes, 3, codes, 3, 2, combined, NULL, &count), ST_E_ARGUMENT, "NULL");
+    assert_true(st_encode_pairs(NULL, NULL, 0, NULL, 0, 0, NULL, NULL, &count) == ST_OK && count == 0);
 
     st_grouping *grouping;
     expect_error(st_grouping_open(NULL, codes, 3, 2, &grouping), ST_E_ARGUMENT, "codes[1] is 2");
@@ -123,7 +123,11 @@ static void test_failing_memory(void **state) {
         st_failing_host failing;
         st_grouping *grouping = NULL;
         st_failing_host_open(&failing, fail_at);
-        st_status status = st_combine_codes(&failing.host, codes, 900, codes, 900, 3, combined, pairs, &count);
+        st_context *context = NULL;
+        const st_context_options options = {.struct_size = sizeof options, .threads = 1, .host = &failing.host};
+        st_status status = st_context_create(&options, &context);
+        if (status == ST_OK) status = st_encode_pairs(context, codes, 900, codes, 900, 3, combined, pairs, &count);
+        st_context_destroy(context);
         if (status == ST_OK) status = st_grouping_open(&failing.host, codes, 3, 3, &grouping);
         st_grouping_close(grouping);
         failed = failing.failures > 0;
