@@ -200,11 +200,11 @@ ST_API st_value *st_value_clamp(st_value *x, double least, double most);
 
 /* ---- shapes ----------------------------------------------------------------------------------------------------------- */
 
-/* Reshapes x. One size may be -1, and is then inferred. */
+/* Reshapes x, as a view if it can. One size may be -1, and is then inferred. */
 ST_API st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *shape);
-/* Axis i of the result is axis order[i] of x. */
+/* Returns a view of x, whose axis i is axis order[i] of x. */
 ST_API st_value *st_value_permute(st_value *x, int32_t axes, const int32_t *order);
-/* Selects elements first to last - 1 along an axis. In all functions, a negative axis counts from the end. */
+/* Returns a view of elements first to last - 1 along an axis. In all functions, a negative axis counts from the end. */
 ST_API st_value *st_value_slice(st_value *x, int32_t axis, int64_t first, int64_t last);
 /* Concatenates `count` values along an axis. Their sizes must match on all other axes. */
 ST_API st_value *st_value_concatenate(int32_t count, st_value *const *values, int32_t axis);

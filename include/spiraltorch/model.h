@@ -148,13 +148,6 @@ ST_API st_status st_optimiser_set_rate(st_optimiser *optimiser, double rate);
 /* Sets all options for later steps. The kind may change only between PLAIN and MOMENTUM. Errors: ST_E_ARGUMENT (names the option). */
 ST_API st_status st_optimiser_set_options(st_optimiser *optimiser, const st_optimiser_options *options);
 
-/*
- * By default, a step on ST_F32 parameters rounds a decay rate (beta1, beta2 or rho) to float before it computes 1 - rate, which is then
- * off by 1.3% for a rate of 0.999999. With exact = 1, it subtracts first, as PyTorch does. Saving and loading the state leave this setting
- * alone. Errors: ST_E_ARGUMENT.
- */
-ST_API st_status st_optimiser_set_exact_decay(st_optimiser *optimiser, int32_t exact);
-
 /* Updates all parameters that have a gradient, then clears the gradients. Errors: ST_E_MEMORY (nothing is updated). */
 ST_API st_status st_optimiser_step(st_optimiser *optimiser);
 

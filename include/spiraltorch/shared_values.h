@@ -34,12 +34,6 @@ enum { ST_FORK_PREPARE = 0, ST_FORK_PARENT = 1, ST_FORK_CHILD = 2 };
 ST_API void st_tape_at_fork(st_tape *tape, int32_t moment);
 
 /*
- * If views is 1, st_value_permute, st_value_slice and st_value_every return views of x. If it is 0 (the default), they return copies.
- * st_value_reshape always returns a view if it can.
- */
-ST_API void st_tape_set_views(st_tape *tape, int32_t views);
-
-/*
  * On a tape with the `held` option, the backward pass frees the graph, except for views. Set retaining to 1 to keep it for further backward
  * passes, as other tapes do.
  */
@@ -47,15 +41,9 @@ ST_API void st_tape_set_retaining(st_tape *tape, int32_t retaining);
 
 /*
  * The recorded gradient of a piecewise linear operation, such as ReLU or max pooling, has the derivative 0 with respect to the operation's
- * input. If `follows` is 1, a value that a backward pass reaches only in this way gets a gradient of zeros, as in PyTorch. If it is 0 (the
- * default), it gets none, and a recorded gradient that is otherwise constant gets no graph. On a shared tape, the setting belongs to the
- * calling thread.
- */
-ST_API void st_tape_set_zero_derivatives(st_tape *tape, int32_t follows);
-
-/*
- * Returns a view of x, as the input of a piecewise linear function that is composed of masks or indices. That function then has such a zero
- * derivative too. Errors are stored on the tape.
+ * input. A value that a backward pass reaches only in this way gets a gradient of zeros, as in PyTorch. This returns a view of x, as the
+ * input of a piecewise linear function that is composed of masks or indices, which then has such a zero derivative too. Errors are stored
+ * on the tape.
  */
 ST_API st_value *st_value_piecewise_linear(st_value *x);
 
@@ -66,20 +54,11 @@ ST_API st_value *st_value_piecewise_linear(st_value *x);
  */
 ST_API st_context *st_tape_use_threads_of(st_tape *tape, st_context *context);
 
-/* Selects every step-th element along an axis, starting with the first. */
+/* Returns a view of every step-th element along an axis, starting with the first. */
 ST_API st_value *st_value_every(st_value *x, int32_t axis, int64_t step);
 
 /* Detaches x: the result shares its elements, but no gradient flows back through it. */
 ST_API st_value *st_value_share(st_value *x);
-
-/*
- * Makes a value share the elements of `source`. It keeps its graph, gradient and optimizers. Views of its old elements keep those
- * elements, and a backward pass that reads them fails. On failure, nothing changes. Errors:
- * - ST_E_ARGUMENT: the two values differ in dtype, shape or tape, or the tape lacks the `held` option.
- * - ST_E_STATE: value is a shared gradient, or st_value_replace has replaced either value.
- * - ST_E_MEMORY, or the tape's stored error.
- */
-ST_API st_status st_value_set_elements(st_value *value, st_value *source);
 
 /*
  * Like st_value_share, but backward passes do not reject writes through the result or its views, except for operations that saved one of
@@ -113,7 +92,7 @@ ST_API st_value *st_tape_borrow(st_tape *tape, st_dtype dtype, void *elements, c
  */
 ST_API st_status st_value_view(const st_value *value, st_dtype *dtype, void **elements, st_view *view);
 
-/* Declares that other code may now write to the elements without notice. Errors: ST_E_STATE (see st_value_replace), ST_E_MEMORY. */
+/* Declares that other code may now write to the elements without notice. Errors: ST_E_ARGUMENT, ST_E_MEMORY. */
 ST_API st_status st_value_lend(st_value *value);
 
 /*
@@ -144,26 +123,6 @@ ST_API st_status st_value_add_gradient(st_value *value, st_value *gradient);
  * st_value_forget_gradient. Requires the `held` option. Parameters of models get no gradient. Errors: as for st_value_differentiate.
  */
 ST_API st_status st_value_backward_recorded(st_value *value, st_value *by);
-
-/*
- * Supports in-place operations without writing; see st_value_write (value_views.h) for those that do.
- * `by` is the operation's result, in separate memory, and the caller uses it instead of `value`
- * from now on. All other values that share the elements of `value` become stale, and using them gives ST_E_STATE.
- * Errors: ST_E_ARGUMENT (the elements belong to a variable, which operations may not modify).
- */
-ST_API st_status st_value_replace(st_value *value, st_value *by);
-
-/* Undoes st_value_replace for x if `by` was computed from a part of x and is about to be written back, as in x[0] += 1. */
-ST_API void st_value_restore(st_value *x, const st_value *by);
-
-/*
- * Joins an f32 tape and an f64 tape, so that values can be cast between them and gradients flow back through the casts. Both need the
- * `held` and `any` options. Only one thread at a time may use the pair. Errors: ST_E_ARGUMENT.
- */
-ST_API st_status st_tape_join(st_tape *a, st_tape *b);
-
-/* Casts x, a value on the joined tape, to this tape's dtype. */
-ST_API st_value *st_value_cast(st_tape *tape, st_value *x);
 
 #ifdef __cplusplus
 }

@@ -2,8 +2,8 @@
 /*
  * value_views.h - strided views of autograd values (autograd.h), and in-place writes that autograd records.
  *
- * These operations take every dtype of tensor_dtype.h. Their results share the memory of x, whatever st_tape_set_views says, and have
- * gradients of any order. Like other operations, they store their errors on the tape: ST_E_ARGUMENT or ST_E_MEMORY.
+ * These operations take every dtype of tensor_dtype.h. Their results share the memory of x, and have gradients of any order. Like other
+ * operations, they store their errors on the tape: ST_E_ARGUMENT or ST_E_MEMORY.
  */
 #ifndef SPIRALTORCH_VALUE_VIEWS_H
 #define SPIRALTORCH_VALUE_VIEWS_H

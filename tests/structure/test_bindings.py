@@ -68,7 +68,6 @@ NOT_BOUND = {
     r"st_bilevel_\w+": "for models of C: spiraltorch.bilevel has the same methods for tensors and modules",
     r"st_mesh_\w+|st_agent_(create|create_for|step|add|value)": "a simulated network, and tensors of C: spiraltorch.mesh shares arrays",
     r"st_causal_(run|plan_run|time_left|extend|observe)": "spiraltorch.causal runs stages itself, in Python's threads and event loops",
-    r"st_causal_(decide|finish)": "scheduling without a plan: spiraltorch.causal uses st_causal_plan_advance",
     r"st_version_number": "Python has the version as text, in __version__",
     r"st_caps_(recommended|preferred|prefers)_\w+": "hints for those who write backends",
 }

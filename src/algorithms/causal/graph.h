@@ -60,7 +60,7 @@ typedef struct st_stage {
     int32_t threads;               /* how many worker threads run it now */
     int64_t last_run;              /* the last run in which it finished, or began a regular call */
     st_recovery recovery;
-    float numbers[];      /* storage for own and rest */
+    float numbers[]; /* storage for own and rest */
 } st_stage;
 
 typedef struct st_run st_run;

@@ -39,7 +39,7 @@ static st_status check_start(st_value *value, st_value *by) {
 }
 
 static st_status check_input(const st_tape *tape, const st_value *input, int32_t number) {
-    if (input == NULL || (input->tape != NULL && (st_is_error_value(input) || !st_tapes_meet(tape, input->tape))))
+    if (input == NULL || (input->tape != NULL && (st_is_error_value(input) || input->tape->graph != tape->graph)))
         return st_fail(ST_E_ARGUMENT, "input %d is NULL, or on another tape", number);
     if (input->wants_gradient) return ST_OK;
     return st_fail(ST_E_ARGUMENT, "input %d has no gradient: it does not depend on a variable or trainable parameter", number);
@@ -95,7 +95,7 @@ static st_status backward(st_value *value, const void *seed) {
     if (!tape->options.any && !st_make_dense(value)) return st_tape_status(tape);
     if (!tape->options.any && !st_elements_are_finite(value, st_count_of(value), value->tensor.elements)) return blame_value(tape);
     const st_call_mode *mode = &st_call_of(tape)->mode;
-    st_pass pass = {.root = value, .seed = seed, .retains = mode->retains, .follows_zeros = mode->follows_zeros};
+    st_pass pass = {.root = value, .seed = seed, .retains = mode->retains};
     status = st_pass_run(&pass);
     const int is_faulty = status == ST_OK && !tape->options.any && !tape->options.held && clear_parameters(&pass, 0);
     st_pass_free(&pass);
@@ -134,8 +134,7 @@ st_status st_value_backward_recorded(st_value *value, st_value *by) {
     const st_status status = check_start(value, by);
     if (status != ST_OK) return status;
     if (!value->tape->options.held) return st_fail(ST_E_ARGUMENT, "value is not on a tape with the option `held`");
-    const st_call_mode *mode = &st_call_of(value->tape)->mode;
-    return run(&(st_pass){.root = value, .recorded_seed = by, .records = 1, .retains = 1, .follows_zeros = mode->follows_zeros});
+    return run(&(st_pass){.root = value, .recorded_seed = by, .records = 1, .retains = 1});
 }
 
 st_status st_value_add_gradient(st_value *value, st_value *gradient) {
@@ -157,13 +156,12 @@ st_status st_value_differentiate_since(st_value *value, const st_value *start, i
     ST_PLAIN_FLOATS;
     const st_status status = check_start(value, NULL);
     if (status != ST_OK) return status;
-    if (visit == NULL || start == NULL || start->tape == NULL || st_is_error_value(start) || !st_tapes_meet(value->tape, start->tape))
+    if (visit == NULL || start == NULL || start->tape == NULL || st_is_error_value(start) || start->tape->graph != value->tape->graph)
         return st_fail(ST_E_ARGUMENT, "visit is NULL, or start is not a value on the same tape");
     const st_call_mode *mode = &st_call_of(value->tape)->mode;
     return run(&(st_pass){.root = value,
                           .records = mode->recording,
                           .retains = mode->recording || mode->retains,
-                          .follows_zeros = mode->follows_zeros,
                           .since = start->number,
                           .is_unseeded = !propagates,
                           .visit = visit,
@@ -185,7 +183,6 @@ st_status st_value_differentiate(st_value *value, st_value *by, int32_t count, s
                     .recorded_seed = by,
                     .records = mode->recording,
                     .retains = mode->recording || mode->retains,
-                    .follows_zeros = mode->follows_zeros,
                     .input_count = count,
                     .inputs = inputs,
                     .gradients = gradients};

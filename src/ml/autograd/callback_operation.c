@@ -13,18 +13,14 @@
 #include "spiraltorch/gradient_callbacks.h"
 
 /* User code runs as if no pass were under way, so it may use the tape in any way. */
-typedef struct suspension {
-    st_call_mode modes[2];
-} suspension;
-
-static suspension suspend(const st_pass *pass) {
-    const suspension saved = {{pass->calls[0]->mode, pass->calls[1]->mode}};
-    for (int i = 0; i < 2; i++) pass->calls[i]->mode = (st_call_mode){.recording = pass->records, .training = saved.modes[i].training};
+static st_call_mode suspend(const st_pass *pass) {
+    const st_call_mode saved = pass->call->mode;
+    pass->call->mode = (st_call_mode){.recording = pass->records, .training = saved.training};
     return saved;
 }
 
-static void resume(const st_pass *pass, const suspension *saved, const char *name, st_status status) {
-    for (int i = 0; i < 2; i++) pass->calls[i]->mode = saved->modes[i];
+static void resume(const st_pass *pass, const st_call_mode *saved, const char *name, st_status status) {
+    pass->call->mode = *saved;
     if (status != ST_OK) st_tape_adopt_error(pass->tape, name, status);
 }
 
@@ -47,7 +43,7 @@ static void step_node(st_pass *pass, st_node *node) {
     uint8_t *needed = (uint8_t *)(gradients + count);
     memset(gradients, 0, count * (sizeof(void *) + 1));
     for (int32_t i = 0; i < value->input_count; i++) needed[i] = st_pass_find(pass, value->inputs[i]) != NULL;
-    const suspension saved = suspend(pass);
+    const st_call_mode saved = suspend(pass);
     resume(pass, &saved, "callback", callback->backward(callback->user, value, pass->records, node->parts, needed, gradients));
     for (size_t i = 0; i < count; i++) accept(pass, needed[i] ? st_pass_find(pass, value->inputs[i]) : NULL, gradients[i]);
     st_tape_free(node->tape, gradients);
@@ -117,7 +113,7 @@ st_value *st_value_callback_output(st_value *node, int32_t number, st_value *res
 void st_pass_visit_source(st_pass *pass, st_node *node) {
     st_value *gradient = st_node_take(node);
     if (st_pass_failed(pass)) return;
-    const suspension saved = suspend(pass);
+    const st_call_mode saved = suspend(pass);
     resume(pass, &saved, "differentiate", pass->visit(pass->user, node->value, gradient));
     st_value_drop(gradient);
 }
@@ -143,7 +139,7 @@ st_status st_value_add_hook(st_value *value, const st_hook *hook) {
 
 static st_value *call_hook(st_pass *pass, const st_hook *hook, st_value *gradient) {
     st_value *replacement = NULL;
-    const suspension saved = suspend(pass);
+    const st_call_mode saved = suspend(pass);
     resume(pass, &saved, "hook", hook->call(hook->user, pass->records, gradient, &replacement));
     return replacement;
 }

@@ -114,13 +114,6 @@ st_status st_optimiser_set_options(st_optimiser *optimiser, const st_optimiser_o
     return ST_OK;
 }
 
-st_status st_optimiser_set_exact_decay(st_optimiser *optimiser, int32_t exact) {
-    ST_PLAIN_FLOATS;
-    if (optimiser == NULL) return st_fail(ST_E_ARGUMENT, "optimiser is NULL; create one with st_optimiser_create");
-    optimiser->has_exact_decay = exact != 0;
-    return ST_OK;
-}
-
 /* ---- optimizer state -------------------------------------------------------------------------------------------------- */
 
 static st_status add_value(st_optimiser *optimiser, st_value *value) {
@@ -220,15 +213,6 @@ void *st_remembered_block(const st_remembered *memory, int32_t which) {
 
 /* The number of elements that one work item updates. */
 enum { PIECE = 1 << 14 };
-
-/*
- * Returns 1 - rate, the weight of the new term in a moving average. For an f32 parameter, the rate is first rounded to f32, unless
- * st_optimiser_set_exact_decay was called.
- */
-static double complement_of(const st_optimiser *optimiser, const st_value *value, double rate) {
-    if (optimiser->has_exact_decay || value->tensor.dtype != ST_F32) return 1 - rate;
-    return 1 - (double)(float)rate;
-}
 
 typedef struct one_step {
     const st_optimiser *optimiser;
@@ -397,8 +381,8 @@ static st_status step_on_host(const st_optimiser *optimiser, st_remembered *of) 
                            .pull = is_decoupled ? 0 : options->weight_decay,
                            .momentum_share = 1 - pow(options->momentum, (double)of->steps),
                            .memory_share = 1 - pow(options->memory, (double)of->steps),
-                           .momentum_complement = complement_of(optimiser, value, options->momentum),
-                           .memory_complement = complement_of(optimiser, value, options->memory)}};
+                           .momentum_complement = 1 - options->momentum,
+                           .memory_complement = 1 - options->memory}};
 
     const st_resources *workers = value->tape != NULL ? st_tape_workers(value->tape) : optimiser->resources;
     const int64_t each = PIECE / (int64_t)value->tensor.cols + 1;
@@ -420,9 +404,7 @@ static st_status step_on_device(const st_optimiser *optimiser, const st_remember
         else
             st_block_like(of->value, st_remembered_block(of, i), &state[i]);
 
-    const double complements[] = {complement_of(optimiser, of->value, optimiser->options.momentum),
-                                  complement_of(optimiser, of->value, optimiser->options.memory)};
-    return st_device_update(of->value, &optimiser->options, complements, of->steps + 1, count, state);
+    return st_device_update(of->value, &optimiser->options, of->steps + 1, count, state);
 }
 
 static st_status step_parameter(const st_optimiser *optimiser, st_remembered *of) {

@@ -19,7 +19,6 @@ struct st_optimiser {
     const st_resources *resources;
     const st_model *model; /* its new parameters are added automatically; NULL: a fixed list of values */
     st_optimiser_options options;
-    int has_exact_decay;     /* see st_optimiser_set_exact_decay */
     st_remembered *memories; /* in the order of the model's parameters */
     size_t count, bytes;
 };

@@ -158,9 +158,8 @@ static void find_reached(st_pass *pass) {
 
         pass->nodes[next].is_pinned = 1;
         for (int32_t i = 0; i < value->input_count; i++) {
-            const int is_link = st_is_zero_link(value, i);
-            if (!st_tracks(value, i) || value->inputs[i]->number < oldest || (is_link && !pass->follows_zeros)) continue;
-            reach(pass, ordered, value->inputs[i], is_zero || is_link);
+            if (!st_tracks(value, i) || value->inputs[i]->number < oldest) continue;
+            reach(pass, ordered, value->inputs[i], is_zero || st_is_zero_link(value, i));
         }
     }
 }
@@ -216,14 +215,11 @@ static void leave(const st_pass *pass, st_node *node, int had_gradient) {
 
 st_status st_pass_run(st_pass *pass) {
     st_tape *tape = pass->tape = pass->root->tape;
-    st_tape *peer = tape->graph->peer != NULL ? tape->graph->peer : tape;
 
-    /* Switch both tapes to the mode of this pass. The outer modes are restored at the end, because passes can be nested. */
-    pass->calls[0] = st_call_of(tape);
-    pass->calls[1] = st_call_of(peer);
-    const st_call_mode outer[2] = {pass->calls[0]->mode, pass->calls[1]->mode};
-    for (int i = 0; i < 2; i++)
-        pass->calls[i]->mode = (st_call_mode){.recording = pass->records, .training = outer[i].training, .pass = pass};
+    /* Switch the tape to the mode of this pass. The outer mode is restored at the end, because passes can be nested. */
+    pass->call = st_call_of(tape);
+    const st_call_mode outer = pass->call->mode;
+    pass->call->mode = (st_call_mode){.recording = pass->records, .training = outer.training, .pass = pass};
 
     find_reached(pass);
     find_needed(pass);
@@ -236,6 +232,6 @@ st_status st_pass_run(st_pass *pass) {
         leave(pass, node, node->is_needed && !st_pass_failed(pass) && pass->blamed == NULL && st_pass_visit(pass, node));
     }
 
-    for (int i = 0; i < 2; i++) pass->calls[i]->mode = outer[i];
-    return st_tape_status(st_tape_failed(tape) ? tape : peer);
+    pass->call->mode = outer;
+    return st_tape_status(tape);
 }

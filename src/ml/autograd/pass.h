@@ -42,7 +42,6 @@ struct st_pass {
     st_value *recorded_seed; /* the same in a recorded pass */
     int records;             /* record the backward pass itself, for higher-order gradients */
     int retains;             /* keep the graph for another backward pass */
-    int follows_zeros;       /* also reach the values behind zero derivatives */
     int blames;              /* stop at the first operation that gives a non-finite gradient, and name it in `blamed` */
     int32_t input_count;     /* 0: accumulate into all leaves, unless `since` is set */
     st_value *const *inputs;
@@ -55,7 +54,7 @@ struct st_pass {
 
     const char *blamed;
     st_tape *tape;
-    st_call *calls[2]; /* of the tape and of the tape joined to it; both are the same if there is none */
+    st_call *call; /* the tape's */
     size_t count, capacity;
     st_node *nodes;
     uint32_t *order; /* node numbers, newest value first */
@@ -69,7 +68,7 @@ struct st_pass {
 st_status st_pass_run(st_pass *pass);
 void st_pass_free(st_pass *pass);
 static inline int st_pass_accumulates(const st_pass *pass) { return pass->input_count == 0 && pass->since == 0; }
-static inline int st_pass_failed(const st_pass *pass) { return pass->calls[0]->status != ST_OK || pass->calls[1]->status != ST_OK; }
+static inline int st_pass_failed(const st_pass *pass) { return pass->call->status != ST_OK; }
 
 /* Returns the node of a value whose gradient the pass needs, and NULL for other values. Both arguments may be NULL. */
 st_node *st_pass_find(const st_pass *pass, const st_value *value);
@@ -77,10 +76,6 @@ st_node *st_pass_find(const st_pass *pass, const st_value *value);
 /* Hides from st_pass_find the inputs of a value that began to require a gradient after its operation. Returns whether there are any. */
 int st_pass_hide_untracked(const st_pass *pass, const st_value *value);
 void st_pass_show_inputs(const st_pass *pass, const st_value *value);
-
-static inline int st_tapes_meet(const st_tape *a, const st_tape *b) {
-    return a->graph == b->graph || (a->graph->peer != NULL && a->graph->peer->graph == b->graph);
-}
 
 /* ---- pass_steps.c ---- */
 

@@ -7,22 +7,6 @@
 #include "autograd/region.h"
 #include "autograd/storage.h"
 
-/* The temporaries of a step. A cast's rule creates them on the joined tape. */
-typedef struct scopes {
-    st_tape *tapes[2];
-    st_scope of[2];
-} scopes;
-
-static scopes open_scopes(const st_pass *pass) {
-    scopes opened = {.tapes = {pass->tape, pass->tape->graph->peer}};
-    for (int i = 0; i < 2 && opened.tapes[i] != NULL; i++) opened.of[i] = st_scope_open(opened.tapes[i]);
-    return opened;
-}
-
-static void close_scopes(const scopes *opened) {
-    for (int i = 0; i < 2 && opened->tapes[i] != NULL; i++) st_scope_close(opened->tapes[i], opened->of[i]);
-}
-
 /* Returns a counted reference to a new value that was created outside any scope, or NULL for the error value. */
 static st_value *reference_to(st_value *made) {
     if (made == NULL || st_is_error_value(made)) return NULL;
@@ -93,12 +77,12 @@ void st_node_receive(st_pass *pass, st_node *node, st_value *gradient, int is_la
                           st_tensor_dtype_name(dtype));
         return;
     }
-    const scopes opened = open_scopes(pass);
+    const st_scope scope = st_scope_open(pass->tape);
     st_value *fitted = fit(st_tape_use(node->tape, gradient), node->value);
     if (fitted->device != node->value->device) fitted = st_value_move(fitted, node->value->device);
     if (!st_pass_failed(pass) && pass->records) st_add_gradient(&node->gradient, fitted);
     if (!st_pass_failed(pass) && !pass->records) add_to_buffer(node, fitted, is_last || fitted != gradient);
-    close_scopes(&opened);
+    st_scope_close(pass->tape, scope);
 }
 
 st_value *st_node_take(st_node *node) {
@@ -118,11 +102,11 @@ void st_pass_seed(st_pass *pass, st_node *root) {
     const st_tensor *like = &root->value->tensor;
     int add;
     if (pass->records || (pass->recorded_seed != NULL && pass->recorded_seed->device != NULL)) {
-        const scopes opened = open_scopes(pass);
+        const st_scope scope = st_scope_open(pass->tape);
         st_value *seed = pass->recorded_seed != NULL ? pass->recorded_seed : st_zeros(root->tape, like->dtype, like->axes, like->shape);
         if (pass->recorded_seed == NULL && !st_is_error_value(seed)) st_store_number(like->dtype, seed->tensor.elements, 1);
         st_node_receive(pass, root, seed, 0);
-        close_scopes(&opened);
+        st_scope_close(pass->tape, scope);
         return;
     }
     double one[2];
@@ -258,17 +242,17 @@ static void step_by_rule(st_pass *pass, st_value *value, st_value *dy) {
     for (int32_t i = 0; i <= last && !st_pass_failed(pass); i++) {
         st_node *input = st_pass_find(pass, value->inputs[i]);
         if (input == NULL) continue;
-        const scopes opened = open_scopes(pass);
+        const st_scope scope = st_scope_open(pass->tape);
         st_value *gradient = value->operation->rule(value, dy, i);
         st_node_receive(pass, input, gradient, gradient == dy ? i == last : gradient != NULL && gradient->is_temporary);
-        close_scopes(&opened);
+        st_scope_close(pass->tape, scope);
     }
 }
 
 /* Evaluates the decomposition on aliases of the inputs, and differentiates it with respect to these. */
 static void step_by_formula(st_pass *pass, st_value *value, st_value *dy) {
     st_value *aliases[ST_FEW_INPUTS] = {NULL}, *wanted[ST_FEW_INPUTS] = {NULL}, *gradients[ST_FEW_INPUTS] = {NULL};
-    const scopes opened = open_scopes(pass);
+    const st_scope scope = st_scope_open(pass->tape);
     for (int32_t i = 0; i < value->input_count; i++) {
         if (value->inputs[i] != NULL) aliases[i] = st_shaped_like(st_input_of(value, i), value->inputs[i]);
         if (st_pass_find(pass, value->inputs[i]) != NULL) wanted[i] = aliases[i];
@@ -288,7 +272,7 @@ static void step_by_formula(st_pass *pass, st_value *value, st_value *dy) {
         if (gradients[i] != NULL) st_node_receive(pass, st_pass_find(pass, value->inputs[i]), gradients[i], 0);
         st_value_drop(gradients[i]);
     }
-    close_scopes(&opened);
+    st_scope_close(pass->tape, scope);
 }
 
 static void propagate(st_pass *pass, st_node *node) {
@@ -360,22 +344,22 @@ static void add_unrecorded(st_node *node, st_value *gradient) {
 
 /* Gives a gradient of zeros to a leaf that lies only behind zero derivatives. */
 static void receive_zeros(st_pass *pass, st_node *node) {
-    const scopes opened = open_scopes(pass);
+    const st_scope scope = st_scope_open(pass->tape);
     st_node_receive(pass, node, st_zeros_like(node->tape, node->value), 1);
-    close_scopes(&opened);
+    st_scope_close(pass->tape, scope);
 }
 
 static void deliver_to_leaf(st_pass *pass, st_node *node) {
     st_value *gradient = st_node_take(node);
     if (gradient == NULL && node->is_direct) add_unrecorded(node, NULL);
     if (gradient == NULL) return;
-    const scopes opened = open_scopes(pass);
+    const st_scope scope = st_scope_open(pass->tape);
     node->is_direct = 1;
     if (pass->records)
         add_recorded(node->value, gradient);
     else
         add_unrecorded(node, gradient);
-    close_scopes(&opened);
+    st_scope_close(pass->tape, scope);
     st_value_drop(gradient);
     st_hooks_notify(pass, node);
 }

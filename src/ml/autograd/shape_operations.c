@@ -10,29 +10,13 @@
 
 /* ---- copies ------------------------------------------------------------------------------------------------------------ */
 
-/* Fills a new value on a device with strided elements of x, from number `first` on. */
-static st_value *copy_on_device(st_value *result, const st_value *x, const int64_t *shape, const int64_t *strides, int64_t first) {
+/* Fills a new value on a device with the elements of x, which has gaps. */
+static st_value *copy_on_device(st_value *result, const st_value *x) {
     st_ndarray from, to;
     st_strided_of(x, &from);
-    from.data += first * (int64_t)st_size_of(x);
-    memcpy(from.shape, shape, (size_t)from.axes * sizeof *shape);
-    memcpy(from.strides, strides, (size_t)from.axes * sizeof *strides);
-    st_block_reshaped(result, result->tensor.elements, from.dtype, from.axes, shape, &to);
+    st_block_reshaped(result, result->tensor.elements, from.dtype, from.axes, from.shape, &to);
     st_placed_copy(result->tape, result->operation->name, &from, &to);
     return st_result_or_error(result);
-}
-
-/* Returns the elements of x with the given shape, strides and offset: as a view if the tape has views enabled, and otherwise as a copy. */
-static st_value *take(const st_operation *operation, st_value *x, const int64_t *shape, const int64_t *strides, int64_t first) {
-    if (x->tape->graph->views) return st_record_view(operation, x, x->tensor.axes, shape, strides, first);
-    const size_t size = st_size_of(x);
-    const char *elements = st_elements_of(x);
-    st_value *value = st_record(x->tape, operation, 1, &x, x->tensor.dtype, x->tensor.axes, shape);
-    value->reads = ST_READS_INDICES;
-    if (st_is_error_value(value) || st_count_of(value) == 0) return value;
-    if (x->device != NULL) return copy_on_device(value, x, shape, strides, first);
-    st_copy_strided(x->tape, size, x->tensor.axes, shape, strides, elements + first * (int64_t)size, value->tensor.elements);
-    return value;
 }
 
 /* ---- another shape ---------------------------------------------------------------------------------------------------- */
@@ -75,7 +59,7 @@ st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
     result = st_record(tape, &reshape_operation, 1, &x, x->tensor.dtype, axes, shape);
     result->reads = ST_READS_INDICES;
     if (st_is_error_value(result)) return result;
-    if (x->device != NULL) return copy_on_device(result, x, x->tensor.shape, x->gaps->strides, 0);
+    if (x->device != NULL) return copy_on_device(result, x);
     st_copy_strided(tape, st_size_of(x), x->tensor.axes, x->tensor.shape, x->gaps->strides, x->gaps->elements, result->tensor.elements);
     return result;
 }
@@ -125,7 +109,7 @@ st_value *st_value_permute(st_value *x, int32_t axes, const int32_t *order) {
         shape[axis] = x->tensor.shape[counted[axis]];
         strides[axis] = old[counted[axis]];
     }
-    result = take(&permute_operation, x, shape, strides, 0);
+    result = st_record_view(&permute_operation, x, x->tensor.axes, shape, strides, 0);
     for (int32_t axis = 0; axis < axes && !st_is_error_value(result); axis++) result->params.permute.order[axis] = counted[axis];
     return result;
 }
@@ -174,7 +158,7 @@ static st_value *cut_out(st_value *x, int32_t axis, int64_t first, int64_t count
     const int64_t start = count > 0 ? first * strides[axis] : 0;
     shape[axis] = count;
     strides[axis] *= step;
-    st_value *result = take(&slice_operation, x, shape, strides, start);
+    st_value *result = st_record_view(&slice_operation, x, x->tensor.axes, shape, strides, start);
     if (st_is_error_value(result)) return result;
     result->params.slice.axis = axis;
     result->params.slice.first = first;

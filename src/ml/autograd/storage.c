@@ -305,28 +305,6 @@ int st_storage_preserve(st_tape *tape, st_storage *storage) {
 
 /* ---- other elements --------------------------------------------------------------------------------------------------- */
 
-static st_status check_source(const st_value *value, const st_value *source) {
-    if (value == NULL || source == NULL || value->tape == NULL || source->tape == NULL || value->tape->graph != source->tape->graph ||
-        !value->tape->options.held || st_is_error_value(value) || st_is_error_value(source))
-        return st_fail(ST_E_ARGUMENT, "value and source are not on one tape with the option `held`");
-    if (value->tensor.dtype != source->tensor.dtype || !st_same_shape(value, source))
-        return st_fail(ST_E_ARGUMENT, "source has another dtype or shape than value");
-    if (st_is_replaced(value) || st_is_replaced(source)) return st_fail(ST_E_STATE, "value, or source, " ST_REPLACED);
-    if (value->gradient_of != NULL)
-        return st_fail(ST_E_STATE, "value is a gradient, whose storage cannot be replaced; write to it instead");
-    return st_tape_status(value->tape);
-}
-
-/* The gradient stays behind. */
-static void change_device(st_value *value, st_accelerator *device) {
-    ST_LOCK_VALUE(value);
-    st_gradient_forget(value);
-    st_gradient_free(value);
-    st_tape_free(value->tape, value->touched);
-    value->touched = NULL;
-    value->device = device;
-}
-
 void st_swap_elements(st_value *value, st_value *view) {
     st_storage *storage = value->storage;
     st_gaps *gaps = value->gaps;
@@ -344,21 +322,6 @@ void st_swap_elements(st_value *value, st_value *view) {
     if (value->is_saved) link_saved(value, value->storage);
     st_value_drop(value->successor);
     value->successor = NULL;
-}
-
-st_status st_value_set_elements(st_value *value, st_value *source) {
-    const st_status status = check_source(value, source);
-    if (status != ST_OK) return status;
-    st_value *view = st_same_elements("set_elements", source);
-    if (st_is_error_value(view) || (view->device == NULL && !st_make_dense(view))) {
-        st_value_release(view);
-        return st_tape_status(value->tape);
-    }
-    if (value->device != source->device) change_device(value, source->device);
-    st_swap_elements(value, view);
-    value->changed = st_tape_tick(value->tape);
-    st_value_release(view);
-    return ST_OK;
 }
 
 /* ---- the caller's memory ---------------------------------------------------------------------------------------------- */
@@ -409,29 +372,8 @@ st_storage *st_checked_storage(st_value *value, st_status *status) {
 st_status st_value_lend(st_value *value) {
     st_status status;
     if (value == NULL || value->tape == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is not on a tape");
-    if (st_is_replaced(value)) return st_fail(ST_E_STATE, "value " ST_REPLACED);
     if (value->device != NULL) return refuse_address(value);
     st_storage *storage = st_checked_storage(value, &status);
     if (storage != NULL && !storage->is_lent) storage->is_lent = 1;
     return status;
-}
-
-/* ---- replacing a value with one in other memory ----------------------------------------------------------------------- */
-
-st_status st_value_replace(st_value *value, st_value *by) {
-    st_status status;
-    if (value == NULL || by == NULL || value->tape == NULL || by->tape == NULL || st_is_error_value(value) || st_is_error_value(by))
-        return st_fail(ST_E_ARGUMENT, "value, or what replaces it, is not on a tape");
-    st_storage *storage = st_checked_storage(value, &status);
-    if (storage == NULL) return status;
-    const st_value *owner = storage->owner;
-    if (owner != NULL && owner->wants_gradient && !owner->has_history)
-        return st_fail(ST_E_ARGUMENT, "value shares the elements of a variable, which no recorded operation can change in place");
-    storage->replaced = by->replaces = st_tape_tick(value->tape);
-    return ST_OK;
-}
-
-void st_value_restore(st_value *x, const st_value *by) {
-    st_storage *storage = x != NULL && by != NULL ? x->storage : NULL;
-    if (storage != NULL && storage->replaced == by->replaces) storage->replaced = 0;
 }

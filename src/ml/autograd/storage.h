@@ -31,7 +31,6 @@ struct st_storage {
     _Atomic int is_lent;       /* external code may write to the elements without notice */
     st_value *saved;           /* the values whose elements a backward pass may read, under the graph's lock */
     _Atomic(st_value *) owner; /* the value that the storage was made for, while it lives */
-    uint64_t replaced;         /* see st_value_replace */
 };
 
 /*
@@ -87,14 +86,5 @@ static inline uint64_t st_version_of(const st_value *value) {
     const uint64_t shared = value->version != NULL ? value->version->changed : storage != NULL ? storage->changed : 0;
     return own > shared ? own : shared;
 }
-
-/* Whether st_value_replace made a value stale. */
-static inline int st_is_replaced(const st_value *value) {
-    const st_storage *storage = value->storage;
-    return storage != NULL && storage->replaced != 0;
-}
-#define ST_REPLACED                                                                                                                        \
-    "shares its elements with a tensor that a recorded operation changed in place, and has the old ones; take it from that tensor again, " \
-    "or work on a clone"
 
 #endif

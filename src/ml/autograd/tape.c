@@ -52,8 +52,7 @@ st_status st_tape_create(st_context *context, const st_tape_options *given, st_t
     graph->arena.host = &resources->host;
     graph->arena.keeps_steps = !options.held; /* st_tape_clear frees a whole step, which the next one needs again */
     graph->devices = context;
-    graph->own_clock = (uint64_t)1 << 32; /* st_value_set_data counts down from the numbers of leaves */
-    graph->clock = &graph->own_clock;
+    graph->clock = (uint64_t)1 << 32; /* st_value_set_data counts down from the numbers of leaves */
     *tape = st_tape_for(graph->tapes, options.dtype);
     return ST_OK;
 }
@@ -71,12 +70,6 @@ void st_tape_destroy(st_tape *tape) {
     if (tape == NULL) return;
     st_graph *graph = tape->graph;
     st_tape_clear(tape);
-    if (graph->peer != NULL) {
-        st_graph *other = graph->peer->graph;
-        other->own_clock = *graph->clock;
-        other->clock = &other->own_clock;
-        other->peer = NULL;
-    }
     for (st_value *value = graph->first; value != NULL; value = value->after) {
         if (value->operation != NULL && value->operation->release != NULL) value->operation->release(value);
         st_hooks_free(value);
@@ -115,14 +108,6 @@ void st_tape_set_recording(st_tape *tape, int32_t recording) {
 
 void st_tape_set_retaining(st_tape *tape, int32_t retaining) {
     if (tape != NULL) st_call_of(tape)->mode.retains = retaining;
-}
-
-void st_tape_set_zero_derivatives(st_tape *tape, int32_t follows) {
-    if (tape != NULL) st_call_of(tape)->mode.follows_zeros = follows;
-}
-
-void st_tape_set_views(st_tape *tape, int32_t views) {
-    if (tape != NULL) tape->graph->views = views;
 }
 
 st_context *st_tape_use_threads_of(st_tape *tape, st_context *context) {
@@ -208,8 +193,6 @@ __attribute__((always_inline)) static inline int check_inputs(const char *name, 
             st_tape_set_error(*tape, name, ST_E_ARGUMENT, "input %d is on another tape", i);
         else if (st_is_error_value(input))
             st_tape_set_error(*tape, name, ST_E_STATE, "input %d was made before the tape was cleared", i);
-        else if (st_is_replaced(input) && call->mode.pass == NULL) /* a backward pass reads the elements from before the write */
-            st_tape_set_error(*tape, name, ST_E_STATE, "input %d " ST_REPLACED, i);
     }
     return call->status == ST_OK;
 }

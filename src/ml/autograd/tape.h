@@ -114,7 +114,6 @@ struct st_value {
     st_own_version *version;         /* NULL: writes are checked against the storage's clock */
     _Atomic int32_t keepers;         /* the records that read these elements even after st_value_set_data */
     _Atomic uint64_t changed;        /* the clock at the last write that the storage does not know of; 0: never */
-    uint64_t replaces;               /* see st_value_replace */
     _Atomic int8_t is_saved;         /* a backward pass may read the elements */
     _Atomic(st_value *) gradient_of; /* the leaf whose shared_gradient this is, or NULL */
     st_value *next_saved, **saved_link;
@@ -141,10 +140,9 @@ struct st_value {
 /* The part of a call's state that a backward pass or a callback changes temporarily. */
 typedef struct st_call_mode {
     int32_t recording, training;
-    int32_t retains;       /* keep the graph after a backward pass */
-    int32_t follows_zeros; /* see st_tape_set_zero_derivatives */
-    int32_t collects;      /* new values are temporaries of a rule */
-    st_pass *pass;         /* the running backward pass, or NULL */
+    int32_t retains;  /* keep the graph after a backward pass */
+    int32_t collects; /* new values are temporaries of a rule */
+    st_pass *pass;    /* the running backward pass, or NULL */
 } st_call_mode;
 
 typedef struct st_call {
@@ -168,13 +166,11 @@ struct st_tape {
 struct st_graph {
     st_tape tapes[2]; /* f32, f64 */
     int32_t is_shared;
-    _Atomic int32_t views;           /* slices and permutations are views */
     _Atomic int32_t borrows_threads; /* some call has had `workers`; until then, st_tape_workers need not look */
     uint64_t forks;
     st_lock lock; /* guards the arena and the lists of saved values */
     st_arena arena;
-    _Atomic uint64_t own_clock, *clock; /* orders creations and writes; joined tapes have one clock */
-    st_tape *peer;                      /* the joined tape (cast_operation.c), or NULL */
+    _Atomic uint64_t clock; /* orders creations and writes */
     st_value *first, *last;
     st_context *devices;        /* where GPUs are looked up, or NULL */
     _Atomic uint64_t gpu_forks; /* 1 + `forks` when the first GPU was opened; 0: none was */
@@ -196,7 +192,7 @@ st_call *st_thread_call(void);
 static inline st_call *st_call_of(const st_tape *tape) { return tape->graph->is_shared ? st_thread_call() : &tape->graph->call; }
 static inline int st_tape_failed(const st_tape *tape) { return st_call_of(tape)->status != ST_OK; }
 static inline int st_tape_is_training(const st_tape *tape) { return st_call_of(tape)->mode.training; }
-static inline uint64_t st_tape_tick(const st_tape *tape) { return atomic_fetch_add(tape->graph->clock, 1) + 1; }
+static inline uint64_t st_tape_tick(const st_tape *tape) { return atomic_fetch_add(&tape->graph->clock, 1) + 1; }
 
 /* The resources whose threads this thread's operation uses. Memory always comes from tape->resources. */
 static inline const st_resources *st_tape_workers(const st_tape *tape) {

@@ -302,10 +302,8 @@ st_value *st_tape_use(st_tape *tape, st_value *parameter) {
 st_status st_value_check(const st_value *value) {
     if (value == NULL) return st_fail(ST_E_ARGUMENT, "value is NULL; the first operation had no tape");
     if (value->tape == NULL) return ST_OK;
-    return st_tape_failed(value->tape) ? st_tape_status(value->tape)
-           : st_is_error_value(value)  ? st_fail(ST_E_STATE, "value was made before the tape was cleared")
-           : st_is_replaced(value)     ? st_fail(ST_E_STATE, "value " ST_REPLACED)
-                                       : ST_OK;
+    if (st_tape_failed(value->tape)) return st_tape_status(value->tape);
+    return st_is_error_value(value) ? st_fail(ST_E_STATE, "value was made before the tape was cleared") : ST_OK;
 }
 
 st_status st_value_read(const st_value *value, const st_tensor **tensor) {

@@ -23,8 +23,6 @@ static const st_operation link_operation = {.name = "zero derivative", .back = b
 
 st_value *st_link_by_zero(st_value *gradient, st_value *source) {
     if (gradient == NULL || st_is_error_value(gradient)) return gradient;
-    /* A link would give a constant gradient a graph, which callers that do not ask for zeros have never seen. */
-    if (!gradient->wants_gradient && !st_call_of(source->tape)->mode.pass->follows_zeros) return gradient;
 
     st_value *link = st_same_elements(link_operation.name, gradient);
     if (st_is_error_value(link)) return link;

@@ -58,7 +58,6 @@ static double loss_of(const operation *by, st_dtype dtype, numbers *of, int grad
     st_tape_options_init(&options);
     options.dtype = dtype;
     assert_int_equal(st_tape_create(NULL, &options, &tape), ST_OK);
-    st_tape_set_views(tape, views);
     for (int64_t i = 0; i < of->count; i++) narrow[i] = (float)of->inputs[i];
     int64_t at = 0;
     for (int i = 0; i < by->count; i++) {
@@ -181,7 +180,6 @@ static void derive(const operation *by, st_dtype dtype, const numbers *at, doubl
     st_tape_options_init(&options);
     options.dtype = dtype;
     assert_int_equal(st_tape_create(NULL, &options, &tape), ST_OK);
-    st_tape_set_views(tape, records);
     for (int64_t i = 0, first = 0; i < by->count; first += count_of(by->shapes[i++])) {
         x[i] = moved(tape, by->shapes[i], at->inputs, first, step);
         given[i] = records ? with_gaps(x[i], by->shapes[i]) : x[i];

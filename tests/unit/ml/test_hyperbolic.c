@@ -155,8 +155,8 @@ static void test_points_may_be_a_strided_view(void **state) {
     assert_int_equal(st_tape_create(NULL, &options, &tape), ST_OK);
     st_value *wide = st_tape_use(tape, make_points(model, COLS + 1, ST_F64));
     for (int views = 0; views < 2; views++) {
-        st_tape_set_views(tape, views);
-        st_value *loss = st_value_ranking_loss(tape, st_value_slice(wide, 1, 0, COLS), -1, &lists);
+        st_value *view = st_value_slice(wide, 1, 0, COLS);
+        st_value *loss = st_value_ranking_loss(tape, views ? view : st_value_scale(view, 1), -1, &lists);
         assert_int_equal(st_value_number(loss, &losses[views]), ST_OK);
     }
     assert_memory_equal(&losses[0], &losses[1], sizeof(double));

@@ -29,7 +29,6 @@ static void release_all(work *w) {
 static work open_work(void) {
     work w = {.count = 0};
     assert_int_equal(st_tape_create_shared(NULL, &w.tape), ST_OK);
-    st_tape_set_views(w.tape, 1);
     st_tape_set_recording(w.tape, 1);
     return w;
 }
@@ -175,7 +174,6 @@ static int step_with_little_memory(int64_t spare) {
         .struct_size = sizeof options, .threads = 1, .host = &failing.host, .heuristics = ST_HEURISTICS_NONE, .wgpu_library = "none"};
     assert_int_equal(st_context_create(&options, &context), ST_OK);
     assert_int_equal(st_tape_create_shared(context, &w.tape), ST_OK);
-    st_tape_set_views(w.tape, 1);
     st_value *x = matrix(&w, 2, 2, 1);
     st_arena *arena = &w.tape->graph->arena;
     while (arena->used + (size_t)spare < arena->busy.bytes) assert_non_null(st_arena_alloc(arena, 1));

@@ -70,6 +70,7 @@ static void name_anew(st_random *random, int64_t shape[4], st_value **pair) {
                   : kind == 2 ? st_value_every(x, axis, step)
                               : st_value_reshape(st_value_reshape(x, 2, flat), 4, (int64_t[]){flat[1], 1, flat[0], 1});
     }
+    pair[0] = st_value_scale(pair[0], 1); /* a contiguous copy, where the other stays a view */
     if (kind == 0) {
         int64_t old[4];
         memcpy(old, shape, sizeof old);
@@ -86,7 +87,6 @@ static void test_views_are_what_copies_are(void **state) {
     st_random random;
     (void)state;
     st_random_seed(&random, 3);
-    st_tape_set_views(tapes[1], 1);
     for (int round = 0; round < 400; round++) {
         int64_t shape[4];
         st_value *x[2], *pair[2];
@@ -111,7 +111,6 @@ static void test_a_view_sees_what_is_written(void **state) {
     st_view view;
     void *elements;
     (void)state;
-    st_tape_set_views(tape, 1);
     st_value *x = count_up(tape, 2, (int64_t[]){3, 4}), *middle = st_value_slice(x, 1, 1, 3), *doubled = st_value_scale(middle, 2);
     assert_true(read_floats(doubled)[5] == 20);
     assert_int_equal(st_value_view(middle, NULL, &elements, &view), ST_OK);
@@ -186,70 +185,15 @@ static void test_a_gradient_is_written_to(void **state) {
     st_tape_destroy(tape);
 }
 
-static void test_changes_in_place_that_are_recorded(void **state) {
-    st_tape *tape = open_tape(1);
-    const st_tensor *tensor;
-    (void)state;
-    st_tape_set_views(tape, 1);
-    st_value *x = count_up(tape, 2, (int64_t[]){2, 2}), *y = st_value_scale(x, 2), *row = st_value_slice(y, 0, 0, 1);
-    st_value *more = st_value_scale(row, 3);
-    assert_int_equal(st_value_replace(x, more), ST_E_ARGUMENT); /* a variable */
-    assert_int_equal(st_value_replace(row, more), ST_OK);       /* row *= 3 */
-    assert_int_equal(st_value_read(y, &tensor), ST_E_STATE);    /* y has the old row */
-    assert_int_equal(st_value_lend(y), ST_E_STATE);
-    st_value_restore(y, x);
-    st_value_exp(y);
-    assert_int_equal(st_tape_status(tape), ST_E_STATE);
-    st_tape_clear(tape);
-    st_value_restore(y, more); /* y[0] = row */
-    assert_true(read_floats(y)[3] == 6);
-    end(tape, 4, (st_value *[]){x, y, row, more});
-}
-
-/* The sum of (2 x)^3, where the square is found in f64, and all is multiplied in f32 again: gradients meet at 2 x. */
-static void test_a_way_over_two_tapes(void **state) {
-    st_tape *single = open_tape(1), *exact;
-    st_tape_options options;
-    const st_tensor *gradient;
-    (void)state;
-    st_tape_options_init(&options);
-    options.dtype = ST_F64;
-    options.held = options.any = 1;
-    assert_int_equal(st_tape_create(NULL, &options, &exact), ST_OK);
-    st_value *x = count_up(single, 1, (int64_t[]){4}), *y = st_value_scale(x, 2);
-    assert_int_equal(st_tape_join(single, exact), ST_OK);
-    assert_int_equal(st_tape_join(exact, single), ST_E_ARGUMENT);
-    st_value *wide = st_value_cast(exact, y), *squares = st_value_multiply(wide, wide), *back = st_value_cast(single, squares);
-    st_value *cubes = st_value_multiply(back, y), *sum = st_value_sum(cubes, ST_ALL_AXES);
-    assert_int_equal(st_value_backward(sum), ST_OK);
-    assert_int_equal(st_value_gradient(x, &gradient), ST_OK);
-    for (int i = 0; i < 4; i++) assert_true(st_tensor_data(gradient)[i] == (float)(24 * i * i));
-    assert_int_equal(st_value_backward(sum), ST_E_STATE); /* held values let go of their way */
-    st_value_cast(single, x);
-    assert_int_equal(st_tape_status(single), ST_E_ARGUMENT);
-    st_tape_clear(single);
-    st_value *const held[] = {x, y, wide, squares, back, cubes, sum};
-    for (int i = 0; i < 7; i++) st_value_release(held[i]);
-    st_tape_destroy(single);
-    st_tape_destroy(exact);
-}
-
 static void test_a_variable_gets_other_elements(void **state) {
     (void)state;
     st_tape *tape = open_tape(1);
     st_value *gradient;
-    st_tape_set_views(tape, 1);
-    st_value *x = count_up(tape, 2, (int64_t[]){2, 2}), *old = st_value_share(x), *row = st_value_slice(old, 0, 0, 1);
+    st_value *x = count_up(tape, 2, (int64_t[]){2, 2}), *old = st_value_share(x);
     st_value *twice = st_value_scale(old, 2), *turned = st_value_permute(twice, 2, (int32_t[]){1, 0});
-    st_value *squares = st_value_multiply(x, x), *stale = st_value_sum(squares, ST_ALL_AXES);
-    assert_int_equal(st_value_set_elements(x, row), ST_E_ARGUMENT);
-    assert_int_equal(st_value_set_elements(x, NULL), ST_E_ARGUMENT);
-    assert_int_equal(st_value_set_elements(x, x), ST_OK);
-    assert_int_equal(st_value_set_elements(x, turned), ST_OK);
+    assert_ptr_equal(st_value_set_data(x, turned), x);
     assert_memory_equal(read_floats(x), ((float[]){0, 4, 2, 6}), 4 * sizeof(float));
     assert_memory_equal(read_floats(old), ((float[]){0, 1, 2, 3}), 4 * sizeof(float));
-    assert_int_not_equal(st_value_backward(stale), ST_OK);
-    st_tape_clear(tape);
 
     /* A step goes through the gaps, to where the source has its elements. */
     st_optimiser_options options;
@@ -260,11 +204,10 @@ static void test_a_variable_gets_other_elements(void **state) {
     st_value *products = st_value_multiply(x, old), *loss = st_value_sum(products, ST_ALL_AXES);
     assert_int_equal(st_value_backward(loss), ST_OK);
     assert_int_equal(st_value_share_gradient(x, &gradient), ST_OK);
-    assert_int_equal(st_value_set_elements(gradient, old), ST_E_STATE);
     assert_int_equal(st_optimiser_step(optimiser), ST_OK);
     assert_memory_equal(read_floats(twice), ((float[]){0, 0, 3, 3}), 4 * sizeof(float));
     st_optimiser_destroy(optimiser);
-    end(tape, 10, (st_value *[]){x, old, row, twice, turned, squares, stale, products, loss, gradient});
+    end(tape, 8, (st_value *[]){x, x, old, twice, turned, products, loss, gradient});
 }
 
 static void test_data_and_gradients_bypass_autograd(void **state) {
@@ -272,7 +215,6 @@ static void test_data_and_gradients_bypass_autograd(void **state) {
     st_tape *tape;
     st_value *gradient;
     assert_int_equal(st_tape_create_shared(NULL, &tape), ST_OK);
-    st_tape_set_views(tape, 1);
     st_value *x = count_up(tape, 1, (int64_t[]){2}), *counted = count_up(tape, 1, (int64_t[]){4}), *flat = st_value_share(counted);
     st_value *even = st_value_every(flat, 0, 2), *data = st_value_data(x);
     assert_int_equal(st_value_assign_gradient(x, flat), ST_E_ARGUMENT);
@@ -298,25 +240,18 @@ static void test_data_and_gradients_bypass_autograd(void **state) {
     end(tape, 13, (st_value *[]){x, counted, flat, even, data, data, squares, loss, wide, heir, heir, gradient, narrow});
 }
 
-static void test_zero_derivatives_are_followed_on_request(void **state) {
+static void test_zero_derivatives_give_zeros(void **state) {
     (void)state;
     st_tape *tape;
     st_value *slope, *curvature;
     assert_int_equal(st_tape_create_shared(NULL, &tape), ST_OK);
     st_value *x = count_up(tape, 1, (int64_t[]){2}), *y = st_value_relu(x), *loss = st_value_sum(y, ST_ALL_AXES);
-    st_tape_set_zero_derivatives(tape, 1); /* or else the constant slope would get no graph */
     assert_int_equal(st_value_differentiate(loss, NULL, 1, &x, &slope), ST_OK);
     assert_memory_equal(read_floats(slope), ((float[]){0, 1}), 2 * sizeof(float));
-    st_tape_set_zero_derivatives(tape, 0);
 
     st_value *total = st_value_sum(slope, ST_ALL_AXES);
     assert_int_equal(st_value_differentiate(total, NULL, 1, &x, &curvature), ST_OK);
-    assert_null(curvature);
-
-    st_tape_set_zero_derivatives(tape, 1);
-    assert_int_equal(st_value_differentiate(total, NULL, 1, &x, &curvature), ST_OK);
     assert_memory_equal(read_floats(curvature), ((float[]){0, 0}), 2 * sizeof(float));
-    st_tape_set_zero_derivatives(tape, 0);
 
     assert_false(st_value_is_checkpointed(y));
     assert_false(st_value_is_checkpointed(NULL));
@@ -329,11 +264,9 @@ int main(void) {
         cmocka_unit_test(test_a_view_sees_what_is_written),
         cmocka_unit_test(test_the_callers_memory),
         cmocka_unit_test(test_a_gradient_is_written_to),
-        cmocka_unit_test(test_changes_in_place_that_are_recorded),
-        cmocka_unit_test(test_a_way_over_two_tapes),
         cmocka_unit_test(test_a_variable_gets_other_elements),
         cmocka_unit_test(test_data_and_gradients_bypass_autograd),
-        cmocka_unit_test(test_zero_derivatives_are_followed_on_request),
+        cmocka_unit_test(test_zero_derivatives_give_zeros),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

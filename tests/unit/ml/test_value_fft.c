@@ -13,7 +13,6 @@
 /* The rows 0, 2, 4, 6 and 1, 3, 5, 7, as a transposed view. */
 static st_value *signals(st_tape *tape) {
     const st_operand zero = {.dtype = ST_I64}, one = {.dtype = ST_I64, .integer = 1};
-    st_tape_set_views(tape, 1);
     st_value *pairs = st_value_reshape(st_tape_arange(tape, ST_F32, 8, &zero, &one), 2, (int64_t[]){4, 2});
     return st_value_permute(pairs, 2, (int32_t[]){1, 0});
 }
@@ -60,7 +59,7 @@ static void test_errors(void **state) {
     (void)state;
     st_fft_request request = request_for_signals(ST_FFT_REAL);
     assert_null(st_value_fft(NULL, &request));
-    assert_refused(ST_F32, NULL, "st_fft_request_init");
+    assert_refused(ST_F32, NULL, "request is NULL");
     assert_refused(ST_C64, &request, "needs real numbers");
     assert_refused(ST_I32, &request, "convert x");
 

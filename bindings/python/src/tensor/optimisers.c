@@ -134,7 +134,6 @@ static PyObject *optimiser_step(PyObject *self, PyObject *const *arguments, Py_s
 
     st_py_begin(&call, optimiser->state, 0, NULL, optimiser->elements); /* the tape exists, so this succeeds */
     st_status status = st_optimiser_set_options(optimiser->optimiser, &options);
-    if (status == ST_OK) status = st_optimiser_set_exact_decay(optimiser->optimiser, 1);
     if (status == ST_OK) status = st_optimiser_step_and_keep(optimiser->optimiser);
 
     PyThread_release_lock(optimiser->lock);

@@ -143,9 +143,8 @@ extern const st_device_kernel st_device_conv2d, st_device_conv_transpose2d, st_d
 
 /* ---- optimizers, in updates.c. These return ST_E_UNSUPPORTED if the host has to compute. The caller holds the values' locks. ---- */
 
-/* Takes step number `steps`. The state has `count` arrays, as the optimizer's kind needs. complements: 1 - momentum, 1 - memory. */
-st_status st_device_update(st_value *parameter, const st_optimiser_options *options, const double complements[2], int64_t steps,
-                           int32_t count, const st_ndarray *state);
+/* Takes step number `steps`. The state has `count` arrays, as the optimizer's kind needs. */
+st_status st_device_update(st_value *parameter, const st_optimiser_options *options, int64_t steps, int32_t count, const st_ndarray *state);
 
 /* Multiplies a leaf's gradient by a factor. */
 st_status st_device_scale_gradient(st_value *leaf, double factor);

@@ -5,26 +5,26 @@
 #include "autograd/device/task.h"
 #include "autograd/primitive_support.h"
 
-static st_accel_update_call update_of(const st_optimiser_options *o, const double complements[2], int64_t steps) {
+static st_accel_update_call update_of(const st_optimiser_options *o, int64_t steps) {
     const int is_decoupled = o->kind == ST_OPTIMISER_ADAMW;
     const double pull = is_decoupled ? 0 : o->weight_decay;
     if (o->kind == ST_OPTIMISER_PLAIN) return (st_accel_update_call){.kind = ST_ACCEL_SGD, .numbers = {o->rate, pull}};
     if (o->kind == ST_OPTIMISER_MOMENTUM)
         return (st_accel_update_call){.kind = ST_ACCEL_MOMENTUM, .numbers = {o->rate, pull, o->momentum, o->nesterov != 0, steps == 1}};
     if (o->kind == ST_OPTIMISER_ADADELTA)
-        return (st_accel_update_call){.kind = ST_ACCEL_ADADELTA, .numbers = {o->rate, pull, o->memory, o->epsilon, complements[1]}};
+        return (st_accel_update_call){.kind = ST_ACCEL_ADADELTA, .numbers = {o->rate, pull, o->memory, o->epsilon, 1 - o->memory}};
     return (st_accel_update_call){.kind = ST_ACCEL_ADAM,
                                   .numbers = {o->rate / (1 - pow(o->momentum, (double)steps)), pull, o->momentum, o->memory, o->epsilon,
                                               1 / sqrt(1 - pow(o->memory, (double)steps)), is_decoupled ? 1 - o->rate * o->weight_decay : 1,
-                                              complements[0], complements[1]}};
+                                              1 - o->momentum, 1 - o->memory}};
 }
 
-st_status st_device_update(st_value *parameter, const st_optimiser_options *options, const double complements[2], int64_t steps,
-                           int32_t count, const st_ndarray *state) {
+st_status st_device_update(st_value *parameter, const st_optimiser_options *options, int64_t steps, int32_t count,
+                           const st_ndarray *state) {
     st_accel_spoil_recording("it takes an optimizer step; do that after the call");
     if (options->kind == ST_OPTIMISER_SPARSE_ADAM) return ST_E_UNSUPPORTED;
     st_task task = st_task_open(parameter->tensor.resources, parameter->device);
-    st_accel_update_call call = update_of(options, complements, steps);
+    st_accel_update_call call = update_of(options, steps);
     st_accel_array states[2];
     st_ndarray array;
     st_strided_of(parameter, &array);
