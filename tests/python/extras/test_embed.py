@@ -297,3 +297,12 @@ def test_an_exception_of_a_signal_ends_the_training():
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
         signal.signal(signal.SIGALRM, before)
+
+
+@pytest.mark.parametrize("first", ["dog", '"dog"', "\ufeffdog"])
+@pytest.mark.parametrize("mark", [b"", b"\xef\xbb\xbf"])
+def test_a_byte_order_mark_is_not_part_of_the_first_name(first, mark, tmp_path):
+    path = tmp_path / "animals.tsv"
+    st.embed([(first, "mammal")], epochs=1).save(path)
+    path.write_bytes(mark + path.read_bytes())
+    assert st.load_embedding(path).names == [first, "mammal"]

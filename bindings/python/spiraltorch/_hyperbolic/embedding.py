@@ -240,7 +240,7 @@ class Embedding:
         for number, name in enumerate(map(str, self.names)):
             if is_words:
                 name = "".join("_" if letter in " \t\n\v\f\r" else letter for letter in name)
-            elif name.startswith('"') or any(letter in name for letter in "\t\r\n"):
+            elif name.startswith(('"', "\ufeff")) or any(letter in name for letter in "\t\r\n"):
                 name = '"' + name.replace('"', '""') + '"'
             separator = " " if is_words else "\t"
             lines.append(name + separator + _engine.embedding_row(self._points, number, separator) + "\n")
@@ -341,7 +341,7 @@ def load_embedding(path: str | os.PathLike[str], pairs: object = None) -> Embedd
     names: dict[str, int] = {}
     numbers = array.array("f")
     dim = 0
-    with open(path, encoding="utf-8", errors="surrogateescape", newline="") as lines:
+    with open(path, encoding="utf-8-sig", errors="surrogateescape", newline="") as lines:
         reader = csv.reader(lines, delimiter="\t")
         for name, *place in (fields for fields in reader if fields):
             dim = dim or len(place)
