@@ -27,20 +27,23 @@ def without(name, value=None):
     return json.dumps([entry if value is None else {**entry, name: value}])
 
 
-SAME = [
-    "\ufeff[]",  # what both must say to the letter
+SAME = [  # the engine judges these, so both say the same
+    "\ufeff[]",
     f"[{GOOD}]", "[]", "{}", f"[{GOOD}, 7]", f"[{GOOD}, null]", '["a"]', "[[[[[[[[[1]]]]]]]]]", "[" + ",".join([GOOD] * 16385) + "]",
     without("rows"), without("mk"), without("rows", 0), without("rows", "8"), without("rows", 8.0), without("rows", 8.5),
     without("rows", 1e300), without("sg", 2), without("sg", 1), without("sg", [1]), without("k_max", 2**62 + 1), without("dtype", "f99"),
     without("dtype", "f32"), without("device", "ä\u20ac\U0001f600 \" \\ \n"), without("device", "x" * 200), without("gain", "1"),
     without("kernel_hash", "xyz"), without("later", {"a": [1, {"b": None}]}), without("use_2ce", False),
-    f'[{GOOD},\n{{"rows": 1,\n "rows": 2}}]', '[{"x": {"y": 1, "y": 2}}]', '[{"\\u0061": 1, "a": 2}]', '[{"x": 1e999}]', '[{"x":\n NaN}]',
-    '[{"x": Infinity}]', '[{"x": 99999999999999999999}]', '[{"x": -99999999999999999999}]',
 ]
-LINES = [  # broken text: each parser has words of its own, and both name the line
-    "", "5", "[1, 2", "[1,]", "[1]]", '["a]', '["\\x"]', '["\n"]', '[{"a": "\\u0000"}]', '[{"a": "\\ud800"}]', '[{"\\udc00": 1}]', "[01]",
-    "[+1]", "[.5]", "[1.]", "[{'a': 1}]", "[\n\n-]", "[tru]", "[-Infinity]", "/**/[]", '[{"a": 1,\n "a": 2, 3}]',
+LINES = [  # syntax errors: each parser has words of its own, and both name the line
+    "", "[1, 2", "[1,]", "[1]]", '["a]', '["\\x"]', '["\n"]', "[01]", "[+1]", "[.5]", "[1.]", "[{'a': 1}]", "[\n\n-]", "[tru]", "/**/[]",
 ]
+VALUES = {  # both refuse these, and Python's message names the value
+    f'[{GOOD},\n{{"rows": 1,\n "rows": 2}}]': "key 'rows'", '[{"x": {"y": 1, "y": 2}}]': "key 'y'", '[{"\\u0061": 1, "a": 2}]': "key 'a'",
+    '[{"x": 1e999}]': "1e999", '[{"x":\n NaN}]': "NaN", '[{"x": Infinity}]': "Infinity", "[-Infinity]": "-Infinity",
+    '[{"x": 99999999999999999999}]': "64 bits", '[{"x": -9223372036854775809}]': "64 bits", "5": "an array or an object",
+    '[{"a": "\\u0000"}]': "NUL", '[{"a": "\\ud800"}]': "surrogate", '[{"\\udc00": 1}]': "surrogate", '[{"device": "\udcff"}]': "0xff",
+}
 
 READ = """
 import os, pathlib, sys
@@ -107,16 +110,18 @@ def test_both_say_the_same(plain, tmp_path):
         pytest.skip("this build has no jansson to compare with")
     for folder in ("texts", "one", "other"):
         (tmp_path / folder).mkdir()
-    texts = [text.encode() for text in SAME + LINES] + [b'[{"device":\n "\xff"}]']
+    texts = [text.encode(errors="surrogateescape") for text in [*SAME, *LINES, *VALUES]]
     for number, text in enumerate(texts):
         (tmp_path / f"texts/{number:03}").write_bytes(text)
     one = run(PACKAGE.parent, tmp_path / "one", READ, tmp_path / "texts").stdout.splitlines()
     other = run(plain, tmp_path / "other", READ, tmp_path / "texts").stdout.splitlines()
     assert len(one) == len(other) == len(texts) and sum("ST_E_FORMAT" in line for line in one) > 40
     assert other[:len(SAME)] == one[:len(SAME)]
-    for text, left, right in zip(texts[len(SAME):], one[len(SAME):], other[len(SAME):], strict=True):
+    for text, left, right in zip(LINES, one[len(SAME):], other[len(SAME):], strict=False):
         lines = [re.search(r"ST_E_FORMAT: .*: line (\d+), column \d+: ", said) for said in (left, right)]
         assert all(lines) and lines[0][1] == lines[1][1], (text, left, right)
+    for words, left, right in zip(VALUES.values(), one[-len(VALUES):], other[-len(VALUES):], strict=True):
+        assert "ST_E_FORMAT" in left and "ST_E_FORMAT" in right and words in right and "line 0" not in right, (left, right)
 
 
 def test_tuning_installs_and_contexts_read_it(plain, tmp_path):
@@ -135,4 +140,4 @@ def test_tuning_installs_and_contexts_read_it(plain, tmp_path):
 def test_a_bad_installed_table_is_a_warning(plain, tmp_path):
     (tmp_path / "tuner.json").write_text('[{"rows": 1, "rows": 2}]', encoding="utf-8")
     done = run(plain, tmp_path, "import array, spiraltorch as st; print(st.topk(array.array('f', [1, 3, 2]), 1).indices.tolist())")
-    assert done.stdout == "[1]\n" and "tuner.json: line 1, column 19: duplicate object key near" in done.stderr
+    assert done.stdout == "[1]\n" and "tuner.json: duplicate object key 'rows'" in done.stderr
