@@ -72,16 +72,16 @@ def test_other_standards(library_folder, tmp_path, compiler):
 
 def test_threads_with_small_stacks(library_folder, tmp_path):
     """As games and servers give them to their threads, in the numbers that they have."""
-    first = HOSTS / "program"
+    program = HOSTS / "program"
     flags = run(["pkg-config", "--cflags", "--libs", "spiraltorch"], PKG_CONFIG_PATH=library_folder / "pkgconfig")
-    sources = [file for file in sorted(first.glob("*.c")) if file.name != "main.c"]
-    run(["cc", "-std=c17", f"-I{first}", HOSTS / "small_stacks.c", *sources, *shlex.split(flags), "-lm", "-pthread",
-         "-o", tmp_path / "host"])
-    subjects = re.findall(r"^== (.*)\n((?:(?!== ).*\n)*)", (first / "said.txt").read_text(encoding="utf-8"), re.M)
+    sources = [file for file in sorted(program.glob("*.c")) if file.name != "main.c"]
+    for name, main in (("small", HOSTS / "small_stacks.c"), ("usual", program / "main.c")):
+        run(["cc", "-std=c17", f"-I{program}", main, *sources, *shlex.split(flags), "-lm", "-pthread", "-o", tmp_path / name])
     for disabled in ("", "avx2"):
-        said = run([tmp_path / "host"], tmp_path, LD_LIBRARY_PATH=library_folder, ST_WGPU_LIBRARY="none", ST_CPU_DISABLE=disabled,
-                   SPIRALTORCH_HOME=tmp_path / f"state{disabled}")
-        assert len(said.splitlines()) == sum(lines.count("\n") for name, lines in subjects if name not in ("tuning", "wgpu"))
+        small, usual = (run([tmp_path / name], tmp_path, LD_LIBRARY_PATH=library_folder, ST_WGPU_LIBRARY="none", ST_CPU_DISABLE=disabled,
+                            SPIRALTORCH_HOME=tmp_path / f"{name}_state{disabled}") for name in ("small", "usual"))
+        subjects = re.findall(r"^== (.*)\n((?:(?!== ).*\n)*)", usual, re.M)
+        assert small == "".join(lines for name, lines in subjects if name not in ("tuning", "wgpu")) and "FAILED" not in usual
 
 
 @pytest.fixture(scope="module")
