@@ -5,6 +5,7 @@ import hashlib
 import http.server
 import io
 import json
+import pathlib
 import socket
 import threading
 import warnings
@@ -23,6 +24,7 @@ CONFIG = {"model_type": "bert", "hidden_size": 8, "num_attention_heads": 2, "num
 POOLING = "1_Pooling/config.json"
 MODULES = [{"type": "sentence_transformers.models.Transformer", "path": ""},
            {"type": "sentence_transformers.models.Pooling", "path": "1_Pooling"}]
+PLAIN = ["config.json", "model.safetensors"]
 OPTIONAL = [POOLING, "modules.json", "sentence_bert_config.json", "config_sentence_transformers.json", "tokenizer_config.json",
             "tokenizer.json"]
 
@@ -211,13 +213,64 @@ def test_a_cache_of_release_3_is_completed_online(server):
     assert st.models.load(NAME).embed([[1, 2]]).shape == (1, 3)
 
 
-def test_pooling_is_not_guessed_offline(server, go_offline):
-    fill_cache_as_release_3(skipped=[POOLING])
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("skipped", [[POOLING], ["modules.json"], ["modules.json", POOLING]])
+def test_pooling_is_not_guessed_offline(server, go_offline, skipped):
+    fill_cache_as_release_3(skipped)
     go_offline()
-    with pytest.warns(UserWarning, match="is not cached"):
-        model = st.models.load(NAME)
-    with pytest.raises(ValueError, match=POOLING):
+    model = st.models.load(NAME)
+    assert model([[1, 2]]).shape == (1, 2, 8)
+    with pytest.raises(ConnectionError, match=f"{skipped[0]}.*once online, or pass its folder"):
         model.embed([[1, 2]])
+
+
+def download(server, files, has_listing):
+    """Fill the cache as `hf download` does, which records no absent files."""
+    for file in files:
+        path = pathlib.Path(hub.hf_hub_download(NAME, file))
+    if has_listing:
+        (trees := path.parents[2] / "trees").mkdir()
+        (trees / f"{OLD}.json").write_text(json.dumps({"format_version": 1, "files": dict.fromkeys(server.commits[OLD], {})}))
+
+
+@pytest.mark.parametrize("evidence", ["listing", ".gitattributes", "an earlier load"])
+def test_a_model_without_pooling_files_embeds_offline(server, go_offline, evidence):
+    files = server.commits[OLD] = {".gitattributes": b"*", **{name: server.commits[OLD][name] for name in PLAIN}}
+    if evidence == "an earlier load":
+        load()
+    else:
+        download(server, PLAIN if evidence == "listing" else files, evidence == "listing")
+    go_offline()
+    assert load() == ("mean", 12) and st.models.load(NAME).embed([[1, 2]]).shape == (1, 8)
+
+
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("left_out", ["modules.json", "sentence_bert_config.json", "config_sentence_transformers.json"])
+def test_the_listing_shows_a_partial_download(server, go_offline, left_out):
+    server.commits[OLD] = {".gitattributes": b"*", **server.commits[OLD]}
+    download(server, [file for file in server.commits[OLD] if file != left_out], has_listing=True)
+    go_offline()
+    with pytest.raises(ConnectionError, match=left_out):
+        st.models.load(NAME).embed([[1, 2]])
+
+
+@pytest.mark.parametrize("has_base", [True, False])
+def test_an_adapter_is_refused(server, has_base):
+    server.commits[OLD] = {**(server.commits[OLD] if has_base else {}), "adapter_config.json": b"{}"}
+    with pytest.raises(ValueError, match=r"adapter_config.json.*merge_and_unload\(\)"):
+        load()
+
+
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("is_cached", [True, False])
+def test_only_a_cached_adapter_counts_offline(server, go_offline, is_cached):
+    server.commits[OLD]["adapter_config.json"] = b"{}"
+    fill_cache_as_release_3()
+    if is_cached:
+        hub.hf_hub_download(NAME, "adapter_config.json")
+    go_offline()
+    with pytest.raises(ValueError, match="merge_and_unload") if is_cached else contextlib.nullcontext():
+        assert st.models.load(NAME).pooling == "cls"
 
 
 def test_a_cached_bin_file_is_used_only_until_the_shards_are_reachable(server):

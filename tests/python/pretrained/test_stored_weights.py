@@ -167,12 +167,14 @@ def codes(dtype):
 @pytest.mark.parametrize("tensors, entries", [
     ({"weight": codes(torch.float8_e4m3fn), "weight_scale_inv": torch.ones(1, 1)}, QUANTIZED),
     ({"weight": codes(torch.float8_e5m2), "weight_scale": torch.ones(())}, {}),
+    ({"weight": codes(torch.float8_e4m3fn), "weight.scale": torch.ones(())}, {}),
+    ({"weight": codes(torch.float8_e4m3fn), "quantizer.scale.weight": torch.ones(24)}, {}),
     ({"weight": codes(torch.int8), "SCB": torch.ones(24)}, {}),
     ({"weight": torch.ones(192, 1, dtype=torch.uint8), "weight.absmax": torch.ones(6)}, QUANTIZED),
     ({"weight": None, "qweight": torch.ones(2, 24, dtype=torch.int32), "scales": torch.ones(1, 24)}, {}),
     ({"weight": None, "weight_packed": torch.ones(24, 2, dtype=torch.int32)}, QUANTIZED),
     ({"weight_scale": torch.ones(24, 1)}, QUANTIZED)],
-    ids=["FP8", "undeclared FP8", "int8", "4 bits", "GPTQ", "packed", "quantized when loaded"])
+    ids=["FP8", "undeclared FP8", "below the weight", "below a child", "int8", "4 bits", "GPTQ", "packed", "quantized when loaded"])
 def test_a_quantized_checkpoint_is_refused(tensors, entries, file, tmp_path):
     write(tmp_path, made(), {f"{LAYER}.{name}": tensor for name, tensor in tensors.items()}, file, **entries)
     for dtype in ("float32", "bfloat16"):

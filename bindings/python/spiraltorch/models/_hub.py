@@ -2,6 +2,7 @@
 """The files of one commit of a model on the Hugging Face Hub, through the cache of huggingface_hub."""
 from __future__ import annotations
 
+import json
 import pathlib
 from typing import Any
 
@@ -36,6 +37,24 @@ class Snapshot:
 
     def is_cached(self, file: str) -> bool:
         return isinstance(self._lookup(file), str)
+
+    def has(self, file: str) -> bool | None:
+        """Whether the commit has a file that is not cached, or None if the cache does not tell.
+
+        ``hf download`` records no absent files. Instead, it leaves the commit's listing in trees/. Before that existed, the sign of a whole
+        download is .gitattributes, which every repository has and no loader asks for.
+        """
+        config = self._lookup("config.json")
+        if not isinstance(config, str):
+            return None
+        folder = pathlib.Path(config).parent
+        try:
+            listing = json.loads((folder.parents[1] / "trees" / f"{folder.name}.json").read_bytes())
+            if listing["format_version"] == 1:
+                return file in listing["files"]
+        except (OSError, ValueError, KeyError, TypeError):
+            pass
+        return False if self.is_cached(".gitattributes") else None
 
     def download(self, file: str, retry: bool = True) -> pathlib.Path | None:
         """Returns the path of the file in the cache, or None if the commit has no such file.

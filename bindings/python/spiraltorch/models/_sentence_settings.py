@@ -49,14 +49,19 @@ def applies_to_rerank(unsupported: str) -> bool:
 
 
 class SentenceSettings:
-    """The settings of one model. See Encoder for their meaning; max_tokens is None if no file sets a limit."""
+    """The settings of one model. See Encoder for their meaning; max_tokens is None if no file sets a limit.
+
+    uncached: the files that the embeddings depend on, but that neither the cache nor the hub has delivered.
+    """
 
     def __init__(self, source: Source) -> None:
         self.unsupported: list[str] = []
         self.other_steps: list[str] = []
+        self.uncached: list[str] = []
         self._read_pooling(*self._read_modules(source))
         self._read_transformer(source.json(_TRANSFORMER, is_needed=False))
         self._read_model(source.json(_MODEL, is_needed=False))
+        self.uncached += [file for file in (_TRANSFORMER, _MODEL) if source.unavailable.get(file)]
 
     def _reject(self, file: str, name: str, value: object) -> None:
         self.unsupported.append(f"{name}={value!r:.100} in {file}")
@@ -78,7 +83,9 @@ class SentenceSettings:
 
     def _read_modules(self, source: Source) -> tuple[str, dict[str, Any]]:
         """Checks the pipeline. Returns the name and the content of the Pooling module's configuration file."""
-        modules = [each for each in source.json(_MODULES, is_needed=False, kind=list) if isinstance(each, dict)]
+        modules = [each for each in source.json(_MODULES, is_needed=False, kind=list, warns=False) if isinstance(each, dict)]
+        if _MODULES in source.unavailable:
+            self.uncached.append(_MODULES)
         names = [_class_name(each) for each in modules]
         self.other_steps = [name for name in names if name not in ("Transformer", "Pooling", "Normalize")]
         if "Pooling" not in names:
@@ -92,7 +99,10 @@ class SentenceSettings:
         if not re.fullmatch(r"(\w[\w.-]*/)+config\.json", file):  # it must stay inside the model's folder
             self._reject(_MODULES, "path", folder)
             return file, {}
-        if source.path(file, is_needed=False) is None:
+        path = source.path(file, is_needed=False, warns=False)
+        if file in source.unavailable:
+            self.uncached.append(file)
+        elif path is None:
             self.unsupported.append(f"a Pooling module whose {file} is missing")
         return file, source.json(file, is_needed=False)
 

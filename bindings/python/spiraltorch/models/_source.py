@@ -35,6 +35,7 @@ class Source:
     def __init__(self, name: str | os.PathLike[str], revision: str | None = None) -> None:
         self.name, self.revision = os.fspath(name), revision
         self._skipped: set[str] = set()
+        self.unavailable: dict[str, bool | None] = {}  # skipped files that are not known to be absent: True if known to exist
         self._weight_files: typing.Sequence[str] = _WEIGHTS
         folder = pathlib.Path(self.name).expanduser()
         self.folder = folder if self.name and folder.is_dir() else None
@@ -71,8 +72,8 @@ class Source:
         """The path of one of the model's files, or None if it has no such file.
 
         Raises PermissionError or ConnectionError if the hub neither delivers the file nor says that it is absent. So that a cached
-        model loads offline, the ConnectionError becomes a warning for a file that is not needed if the weights are cached. Without
-        `warns`, both errors are ignored in that case. That suits a file that the cache of an earlier release may lack.
+        model loads offline, a file that is not needed is skipped instead if the weights are cached. Unless the cache shows that it is
+        absent, it is then noted in `unavailable`, with a warning. Without `warns`, there is no warning, and no PermissionError either.
         """
         if self.folder is not None:
             return self.folder / file if (self.folder / file).is_file() else None
@@ -84,8 +85,11 @@ class Source:
         except (ConnectionError, PermissionError) as error:
             if not may_skip or (warns and isinstance(error, PermissionError)):
                 raise
-            if warns:
-                warnings.warn(f"{error}; assuming that the model has no such file. Load it once online to complete the cache", stacklevel=1)
+            exists = self._snapshot.has(file)
+            if exists is not False:
+                self.unavailable[file] = exists
+                if warns:
+                    warnings.warn(f"{error}, so it is left out. Load the model once online to complete the cache", stacklevel=1)
             path = None
         if path is None:
             self._skipped.add(file)
@@ -104,6 +108,21 @@ class Source:
         if not isinstance(found, kind):
             raise ValueError(f"{self.name}: {file} has no {kind.__name__}")
         return found
+
+    def config(self) -> typing.Any:
+        """The content of config.json. Raises ValueError if the model has a PEFT adapter, which transformers would apply."""
+        try:
+            config = self.json("config.json")
+        except FileNotFoundError:
+            self._refuse_adapter()
+            raise
+        self._refuse_adapter()
+        return config
+
+    def _refuse_adapter(self) -> None:
+        if self.path("adapter_config.json", is_needed=False, warns=False) is not None:
+            raise ValueError(f"{self.name}: has adapter_config.json, but adapters such as LoRA are not applied; merge it into the weights "
+                             "with peft's merge_and_unload(), and save the result to a new folder")
 
     def _weights_path(self) -> pathlib.Path:
         """The first of the possible files. A cached file is used before a better one only if the hub does not answer."""

@@ -50,18 +50,20 @@ def _fits_float8(weight: Tensor) -> bool:
 def refuse_quantized(weights: Mapping[str, Tensor], is_declared: bool) -> None:
     """Raise ValueError if a layer's matrix has codes instead of weights. is_declared: whether config.json has a quantization_config.
 
-    That entry is no proof, because it often stays in the config of a model that was dequantized. Nor is a layer's extra tensor, such as a
-    mask or a profiler's counter. Either of them counts only together with other evidence.
+    That entry is no proof, because it often stays in the config of a model that was dequantized. Nor is an extra tensor anywhere below
+    a layer, such as a mask or a profiler's counter. Either of them counts only together with other evidence.
     """
     for name, tensor in weights.items():
-        layer, _, role = name.rpartition(".")
-        matrix = weights.get(f"{layer}.weight")
-        if role in ("weight", "qweight") and tensor.ndim >= 2 and not tensor.dtype.is_floating_point:
+        if name.rpartition(".")[2] in ("weight", "qweight") and tensor.ndim >= 2 and not tensor.dtype.is_floating_point:
             raise ValueError(f"{name} has integers: {UNQUANTIZED_ADVICE}")
-        if role in ("weight", "bias") or matrix is None or matrix.ndim < 2:
-            continue
-        if (is_declared and "scale" in role) or (matrix.dtype.is_floating_point and _fits_float8(matrix)):
-            raise ValueError(f"{layer}.weight needs {name}: {UNQUANTIZED_ADVICE}")
+        parts = name.split(".")
+        for depth in range(1, len(parts)):
+            layer, role = ".".join(parts[:depth]), ".".join(parts[depth:])
+            matrix = weights.get(f"{layer}.weight")
+            if role in ("weight", "bias") or matrix is None or matrix.ndim < 2:
+                continue
+            if (is_declared and "scale" in role) or (matrix.dtype.is_floating_point and _fits_float8(matrix)):
+                raise ValueError(f"{layer}.weight needs {name}: {UNQUANTIZED_ADVICE}")
 
 
 def read_weights(path: pathlib.Path, matrices: dtype) -> dict[str, Tensor]:

@@ -108,6 +108,7 @@ class Encoder(WithOptionalChildren, TextModel):
     unsupported_settings: Sequence[str] = ()
     labels: Sequence[str] = ()
     _score_activation: str | None = None
+    _st_uncached: Sequence[str] = ()  # see SentenceSettings
 
     embeddings: Any
     _st_prefix = ""  # of the encoder's weights in a checkpoint with a head
@@ -153,20 +154,18 @@ class Encoder(WithOptionalChildren, TextModel):
         self._st_add_head(self.embeddings.word_embeddings.embedding_dim, len(head))
         self._optional_children = [name for name in self._modules if name not in body]
 
-    def load_state_dict(self, state: Mapping[str, Any] | None = None, strict: bool = True, assign: bool = False, *,
-                        state_dict: Mapping[str, Any] | None = None) -> MissingAndUnexpected:
-        """Copy the parameters from `state`, as ``nn.Module.load_state_dict`` does. The classification head is optional.
+    def load_state_dict(self, state_dict: Mapping[str, Any], strict: bool = True, assign: bool = False) -> MissingAndUnexpected:
+        """Copy the parameters from `state_dict`, as ``nn.Module.load_state_dict`` does. The classification head is optional.
 
         A state without a head leaves the model's head unchanged. A model that was built from a classifier's config gets the state's head.
         """
-        state = state_dict if state is None else state
-        gets_head = not self.labels and isinstance(state, Mapping) and self._st_head_weight.partition(".")[0] not in self._modules
+        gets_head = not self.labels and isinstance(state_dict, Mapping) and self._st_head_weight.partition(".")[0] not in self._modules
         if gets_head:
-            self._st_adapt_to(state or {})
+            self._st_adapt_to(state_dict)
             for name in self._optional_children:
                 getattr(self, name).to(self.embeddings.LayerNorm.weight.device, self.embeddings.LayerNorm.weight.dtype).train(self.training)
         try:
-            keys = super().load_state_dict(state, strict, assign)
+            keys = super().load_state_dict(state_dict, strict, assign)
         except BaseException:
             for name in (*self._optional_children, "_optional_children", "labels") if gets_head and self.labels else ():
                 delattr(self, name)
@@ -191,7 +190,7 @@ class Encoder(WithOptionalChildren, TextModel):
         self.prompt, self.prompts, self.include_prompt = settings.prompt, settings.prompts, settings.include_prompt
         self.pooling, self.truncate_dim = settings.pooling, settings.truncate_dim
         self.other_steps, self.unsupported_settings = settings.other_steps, settings.unsupported
-        self._score_activation = settings.score_activation
+        self._score_activation, self._st_uncached = settings.score_activation, settings.uncached
 
     # ---- tensors ----
 
@@ -251,7 +250,8 @@ class Encoder(WithOptionalChildren, TextModel):
         prompt: a prefix for each string, such as "query: ". The default is the attribute `prompt`.
         progress: show a progress bar on standard error.
 
-        Raises ValueError if the model has a setting that is not implemented.
+        Raises ValueError if the model has a setting that is not implemented, and ConnectionError if it was loaded offline from a cache
+        that does not settle its pooling.
         """
         if isinstance(sentences, str):
             return self.embed([sentences], normalize=normalize, prompt=prompt, progress=progress)[0]
@@ -335,6 +335,9 @@ class Encoder(WithOptionalChildren, TextModel):
 
     def _st_check_settings(self) -> None:
         self._st_check_steps("embed")
+        if self._st_uncached:
+            raise ConnectionError(f"embed: the vectors depend on the model's {self._st_uncached[0]}, which is not cached, and "
+                                  "huggingface.co did not deliver it; load the model once online, or pass its folder to load")
         self._st_check_inputs("embed", self.unsupported_settings)
         if not set(str(self.pooling).split(" and ")) <= set(_POOLINGS):
             raise ValueError(f"pooling: the model has {self.pooling!r}; the supported pooling modes are {', '.join(_POOLINGS)}")
