@@ -204,6 +204,16 @@ def check_sampler(rank):
     assert sorted(first + second) == list(range(10))
 
 
+def check_sparse_buffers(rank):
+    module = nn.Linear(1, 1)
+    module.register_buffer("adjacency", (st.ones(2, 2) if rank else st.eye(2)).to_sparse())
+    model = DistributedDataParallel(module)
+    assert module.adjacency.to_dense().equal(st.eye(2))
+    module.adjacency = module.adjacency * (2 + rank)
+    model(st.ones(1, 1)).sum().backward()
+    assert module.adjacency.to_dense().equal(2 * st.eye(2))
+
+
 CHECKS = {name: check for name, check in globals().items() if name.startswith("check_")}
 
 if __name__ == "__main__":

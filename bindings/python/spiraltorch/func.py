@@ -12,6 +12,7 @@ import collections.abc
 import typing
 import warnings
 
+from ._tensor.sparse import SparseTensor
 from ._tensor.tensor import Tensor
 from .nn._registry import holder_of, store_member
 from .nn.module import Module
@@ -44,7 +45,7 @@ def _slots(module: Module) -> dict[str, _Slot]:
     for prefix, owner in module.named_modules(remove_duplicate=False):
         members = {**owner._parameters, **owner._buffers}
         for name, value in {**members, **vars(owner)}.items():
-            if value is None or isinstance(value, Tensor):
+            if value is None or isinstance(value, (Tensor, SparseTensor)):
                 slots[f"{prefix}.{name}" if prefix else name] = _Slot(owner, name, value, name not in members or value is not members[name])
     return slots
 
@@ -60,7 +61,7 @@ def _merged(dicts: _Tensors | typing.Sequence[_Tensors]) -> dict[str, Tensor | N
         if not isinstance(each, collections.abc.Mapping):
             raise TypeError(f"parameter_and_buffer_dicts: expected a dict or a sequence of dicts, but got {type(each).__name__}")
         for name, value in each.items():
-            if value is not None and not isinstance(value, Tensor):
+            if value is not None and not isinstance(value, (Tensor, SparseTensor)):
                 raise TypeError(f"parameter_and_buffer_dicts: {name!r} is {_type_name(value)}; expected a spiraltorch tensor")
             if name in merged:
                 raise ValueError(f"parameter_and_buffer_dicts: {name!r} is in more than one dict; give it once")
@@ -82,7 +83,7 @@ def _tied(given: _Tensors, slots: typing.Mapping[str, _Slot]) -> dict[str, Tenso
 
 def _check_names(given: _Tensors, slots: typing.Mapping[str, _Slot], strict: bool) -> None:
     unexpected = [name for name in given if name not in slots]
-    missing = [name for name, slot in slots.items() if name not in given and slot.original is not None and not slot.is_plain]
+    missing = [name for name, slot in slots.items() if name not in given and isinstance(slot.original, Tensor) and not slot.is_plain]
     if strict and (missing or unexpected):
         raise RuntimeError(f"parameter_and_buffer_dicts: the names differ from the module's (missing: {missing}, unexpected: {unexpected})")
     if unexpected:
@@ -97,7 +98,7 @@ def functional_call(module: Module, parameter_and_buffer_dicts: _Tensors | typin
     of other operations. In-place updates, such as those of running statistics, change them too. `args` is a tuple, or a single argument.
 
     With `tie_weights`, a tensor that has several names is replaced under all of them. A name that the module lacks causes a warning. With
-    `strict`, it raises RuntimeError, and so does a parameter or buffer that is not given.
+    `strict`, it raises RuntimeError, and so does a parameter or dense buffer that is not given.
 
     The module is modified during the call, so other threads must not use it. It is restored afterward, also after an error.
     """

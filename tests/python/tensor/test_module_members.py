@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""A module's members are in its __dict__, and its containers accept entries that are not modules."""
+"""A module's members are in its __dict__, no assignment loses one, and its containers accept functions."""
+import contextlib
 import copy
 import gc
 import pickle
@@ -103,6 +104,63 @@ def test_a_subclass_may_have_its_own_private_methods(method):
     assert names(type("Layer", (nn.Linear,), {method: lambda self: None})(1, 1)) == ["weight", "bias"]
 
 
+# ---- refused members ----------------------------------------------------------------------------------------------------
+
+EDITS = [
+    ("m.weight = m.weight * 0.5", TypeError), ("m.weight = m.weight.data", TypeError), ("m.bias = 0", TypeError),
+    ("m.weight = nn.Tanh()", TypeError), ("m.weight = nn.Buffer(x)", TypeError), ("m.child = abs", TypeError), ("m.child = x", TypeError),
+    ("m.child = nn.Buffer(x)", TypeError), ("m.scale = x.numpy()", TypeError), ("m.scale = 2.0", TypeError),
+    ("m.register_buffer('new', x.numpy())", TypeError), ("m.register_parameter('new', x)", TypeError),
+    ("m.add_module('new', abs)", TypeError), ("m.register_module('new', nn.Parameter(x))", TypeError), ("m.add_module(1, None)", TypeError),
+    ("m.register_buffer('weight', x)", KeyError), ("m.register_parameter('scale', None)", KeyError),
+    ("m.register_buffer('in_features', x)", KeyError), ("m.register_buffer('type', x)", KeyError),
+    ("m.add_module('bias', None)", KeyError), ("m.register_buffer('a.b', x)", KeyError),
+    ("m.add_module('', None)", KeyError), ("m.to = nn.Parameter(x)", KeyError), ("m.in_features = nn.Buffer(x)", KeyError),
+    ("m.new = nn.Parameter(x, False).add_(m.bias)", ValueError),
+    ("m.weight = None", None), ("m.child = None", None), ("m.scale = None", None), ("m.scale = x", None),
+    ("m.scale = x.to_sparse()", None), ("m.scale = nn.Parameter(x)", None), ("m.scale = nn.Tanh()", None),
+    ("m.child = nn.Parameter(x)", None), ("m.in_features = nn.Parameter(x)", None), ("m.in_features = nn.Tanh()", None),
+    ("del m.weight; m.weight = x", None), ("m.register_buffer('scale', x, False)", None), ("m.weight = m.weight.float()", None),
+    ("m.register_buffer('new', nn.Parameter(x))", None), ("m.new = None; m.new = nn.Parameter(x)", None),
+]
+
+
+def edited(library, edit, error):
+    module = library.nn.Linear(1, 1)
+    module.child = library.nn.Linear(1, 1)
+    module.register_buffer("scale", library.ones(1))
+    before = dict(module.state_dict(keep_vars=True))
+    with pytest.raises(error) if error else contextlib.nullcontext():
+        exec(edit, {"m": module, "nn": library.nn, "x": library.ones(1)})
+    return module, before
+
+
+@pytest.mark.parametrize(("edit", "error"), EDITS)
+def test_a_refused_edit_changes_nothing(edit, error):
+    module, before = edited(st, edit, error)
+    assert_consistent(module)
+    if error:
+        assert list(map(id, module.state_dict(keep_vars=True).values())) == list(map(id, before.values()))
+
+
+@pytest.mark.torch
+def test_pytorch_refuses_the_same_edits():
+    torch = pytest.importorskip("torch", minversion="2.9")
+    for edit, error in EDITS:
+        assert names(edited(st, edit, error)[0]) == names(edited(torch, edit, error)[0]), edit
+
+
+def test_the_error_names_the_ways_out():
+    with pytest.raises(TypeError, match=r"^weight: .*nn\.Parameter\(.*no_grad.*del module\.weight"):
+        nn.Linear(1, 1).weight = st.ones(1, 1)
+
+
+def test_a_member_may_hide_a_default_of_its_class():
+    layer = nn.MultiheadAttention(2, 1)
+    layer.dropout = layer.bias_k = nn.Parameter(st.ones(1))
+    assert {"dropout", "bias_k"} < set(names(layer))
+
+
 # ---- containers ---------------------------------------------------------------------------------------------------------
 
 
@@ -113,34 +171,15 @@ def test_none_takes_a_number():
     assert container(x).equal(last(first(x)))
 
 
-@pytest.mark.parametrize("dropout", [False, 0, 0.0])
-def test_a_disabled_layer_is_none(dropout):
-    first, last = nn.Linear(2, 2), nn.Linear(2, 1)
-    with pytest.warns(UserWarning, match="in place of a module"):
-        model = nn.Sequential(first, dropout and nn.Dropout(dropout), last)
-    assert list(model) == [first, None, last] and names(model) == ["0.weight", "0.bias", "2.weight", "2.bias"]
-
-
-def test_a_parameter_at_the_end_of_a_list_is_trained():
-    layer, scale = nn.Linear(1, 1, bias=False), nn.Parameter(st.ones(1))
-    with pytest.warns(UserWarning, match="use nn.ParameterList"):
-        container = nn.ModuleList([layer, scale])
-    assert list(container) == [layer] and sorted(names(container)) == ["0.weight", "1"] and getattr(container, "1") is scale
-
-
 @pytest.mark.parametrize("kind", [nn.ModuleList, lambda layers: nn.Sequential(*layers)])
-@pytest.mark.parametrize(("edit", "name", "keys"), [
-    ("container.insert(0, scale)", "0", "1 2"), ("container.insert(-1, scale)", "1", "0 2"), ("container.insert(9, scale)", "2", "0 1"),
-    ("container[0] = scale", "0", "1"), ("container[-1] = scale", "1", "0"),
-])
-def test_a_parameter_anywhere_in_a_list_is_trained(kind, edit, name, keys):
-    layers, scale = [nn.Linear(1, 1, bias=False) for _ in range(2)], nn.Parameter(st.ones(1))
+@pytest.mark.parametrize("edit", ["container.append(entry)", "container.insert(0, entry)", "container[0] = entry", "kind([entry])"])
+@pytest.mark.parametrize(("entry", "words"), [(nn.Parameter(st.ones(1)), "nn.ParameterList"), (False, "or None, but got bool")])
+def test_a_list_refuses_other_entries(kind, edit, entry, words):
+    layers = [nn.Linear(1, 1), nn.Tanh()]
     container = kind(layers)
-    with pytest.warns(UserWarning, match="use nn.ParameterList"):
-        exec(edit, {"container": container, "scale": scale})
-    assert list(container) == (layers if "insert" in edit else [layers[int(keys)]])
-    assert names(container) == [name, *(f"{key}.weight" for key in keys.split())] and getattr(container, name) is scale
-    assert_consistent(container)
+    with pytest.raises(TypeError, match=words):
+        exec(edit, {"container": container, "entry": entry, "kind": kind})
+    assert list(container) == layers and names(container) == ["0.weight", "0.bias"]
 
 
 @pytest.mark.parametrize("entry", [nn.Identity(), st.sin])
@@ -192,6 +231,9 @@ def test_an_edited_list_has_the_keys_of_a_new_one(edit):
 
 
 @pytest.mark.parametrize("kind", [nn.ModuleDict, nn.Sequential])
-def test_other_named_values_are_attributes(kind):
-    container = kind({"layer": nn.Tanh(), "absent": None, "width": 3, "scale": nn.Parameter(st.ones(1))})
-    assert (len(container), container.absent, container.width, names(container)) == (2, None, 3, ["scale"])
+def test_named_entries_are_modules_functions_or_none(kind):
+    container = kind({"layer": nn.Tanh(), "absent": None, "function": abs})
+    assert (len(container), container.absent, container.function(-3)) == (3, None, 3)
+    for value in 3, nn.Parameter(st.ones(1)):
+        with pytest.raises(TypeError, match="expected an nn.Module"):
+            kind({"other": value})

@@ -72,12 +72,14 @@ def test_members_may_precede_the_constructor_and_shadow_class_attributes(calls_i
         assert model.double()(st.ones(1, dtype=st.float64)).equal(model.head.weight.tanh()[0])
 
 
-def test_a_plain_tensor_may_stand_in_for_a_parameter():
+def test_a_plain_tensor_may_stand_in_for_a_deleted_parameter():
     layer = nn.Linear(1, 1)
-    weight, layer.weight = layer.weight, st.zeros(1, 1)
+    weight = layer.weight
+    del layer.weight
+    layer.weight = st.zeros(1, 1)
     assert layer(st.ones(1)).equal(layer.bias) and names(layer) == ["bias"]
     layer.weight = weight
-    assert names(layer) == ["weight", "bias"] and layer.weight is weight
+    assert names(layer) == ["bias", "weight"] and layer.weight is weight
 
 
 def test_members_in_the_instance_dict_are_adopted():

@@ -234,3 +234,16 @@ def test_muon_orthogonalizes():
     x.grad = st.tensor([[3.0, 0], [0, -0.5], [0, 0]])
     optim.Muon([x], lr=1, ns_coefficients=(1.5, -0.5, 0), ns_steps=20).step()  # these coefficients converge
     assert x.flatten().tolist() == pytest.approx([-1.5**0.5, 0, 0, 1.5**0.5, 0, 0], abs=1e-5)
+
+
+@pytest.mark.parametrize("name", ["SGD", "AdamW", "Adadelta", "RMSprop", "Rprop"])
+def test_a_step_is_not_differentiable(name):
+    kind, weight = getattr(st.optim, name), st.ones(1, requires_grad=True)
+    optimizer, weight.grad = kind([weight], lr=0.5, differentiable=True), st.ones(1)
+    with pytest.raises(NotImplementedError, match="differentiable=False"):
+        optimizer.step()
+    assert weight.item() == 1
+    plain = kind([weight], lr=0.5)
+    plain.load_state_dict(optimizer.state_dict())
+    plain.step()
+    assert weight.item() < 1

@@ -2,6 +2,7 @@
 """Sparse COO tensors agree with the dense tensors that they stand for, in values and gradients."""
 import copy
 import doctest
+import io
 
 import numpy
 import pytest
@@ -73,10 +74,99 @@ def test_a_leaf_has_a_sparse_gradient():
     assert a.grad.to_dense().tolist() == [[0, 4]]
 
 
+class Graph(nn.Linear):
+    def __init__(self, adjacency, persistent=True):
+        super().__init__(2, 2)
+        self.register_buffer("adjacency", adjacency.to_sparse(), persistent)
+
+    def forward(self, x):
+        return self.adjacency @ super().forward(x)
+
+
+def saved(value, save=st.save):
+    file = io.BytesIO()
+    save(value, file)
+    file.seek(0)
+    return file
+
+
 def test_a_module_converts_a_sparse_buffer():
-    module = nn.Linear(1, 1)
-    module.register_buffer("adjacency", st.eye(2).to_sparse())
-    assert module.double().adjacency.dtype is st.float64 and list(module.state_dict()) == ["weight", "bias"]
+    module = Graph(st.eye(2)).double().share_memory()
+    assert module.adjacency.dtype is st.float64 and list(module.state_dict()) == ["weight", "bias", "adjacency"]
+    assert list(Graph(st.eye(2), persistent=False).state_dict()) == ["weight", "bias"]
+
+
+@pytest.mark.parametrize("assign", [False, True])
+@pytest.mark.parametrize("weights_only", [None, False])
+def test_a_sparse_buffer_survives_save_and_load(assign, weights_only):
+    source, target, x = Graph(st.tensor([[0.0, 2], [3, 4]])), Graph(st.eye(2)), st.randn(2, 2)
+    target(x)  # which plans the product for the old coordinates
+    earlier = target.state_dict()
+    target.load_state_dict(st.load(saved(source.state_dict()), weights_only=weights_only), assign=assign)
+    assert target(x).equal(source(x)) and target.adjacency.is_coalesced() and earlier["adjacency"].to_dense().equal(st.eye(2))
+    assert st.load(saved(source), weights_only=False)(x).equal(source(x))
+
+
+def test_a_state_may_lack_a_sparse_buffer_but_not_change_its_kind():
+    module, state = Graph(st.eye(2)), nn.Linear(2, 2).state_dict()
+    assert module.load_state_dict(state) == ([], []) and module.adjacency.to_dense().equal(st.eye(2))
+    for name, entry, words in (("adjacency", st.eye(2), "to_sparse"), ("weight", st.eye(2).to_sparse(), "to_dense"),
+                               ("adjacency", st.eye(3).to_sparse(), "shape")):
+        with pytest.raises(ValueError, match=f"{name}: .*{words}"):
+            module.load_state_dict({**state, name: entry})
+
+
+@pytest.mark.parametrize("name", ["model.safetensors", "model.npz"])
+def test_other_formats_refuse_a_sparse_buffer(name, tmp_path):
+    with pytest.raises(TypeError, match="'adjacency' is sparse.*persistent=False"):
+        st.save(Graph(st.eye(2)).state_dict(), tmp_path / name)
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.torch
+@pytest.mark.filterwarnings("ignore:.*[Ss]parse")
+def test_pytorch_exchanges_sparse_tensors():
+    torch = pytest.importorskip("torch", minversion="2.9")
+    for arguments in ([[1, 0, 1], [0, 1, 0]], [1.0, 2, 3], (2, 3)), ([[2, 0]], [[1, 2], [3, 4]], (3, 2)), ([[], []], [], (2, 2)):
+        ours, theirs = st.sparse_coo_tensor(*arguments), torch.sparse_coo_tensor(*arguments, check_invariants=True)
+        assert torch.load(saved(ours)).to_dense().tolist() == theirs.to_dense().tolist()
+        for is_zip in True, False:
+            found = st.load(saved(theirs, lambda x, file, is_zip=is_zip: torch.save(x, file, _use_new_zipfile_serialization=is_zip)))
+            assert found.to_dense().tolist() == theirs.to_dense().tolist() and found.shape == theirs.shape
+    with pytest.raises(ValueError, match="to_sparse_coo"):
+        st.load(saved(torch.eye(2).to_sparse_csr(), torch.save))
+
+
+@pytest.mark.parametrize(("indices", "count", "is_coalesced", "words"), [
+    (st.tensor([[0, 2]]), 2, False, "outside"), (st.tensor([[0, -1]]), 2, False, "negative"), (st.tensor([[0, 1]]), 1, False, "shape"),
+    (st.tensor([[1, 1]]), 2, True, "coalesced"), (st.tensor([[0.0, 1]]), 2, False, "int64"),
+])
+def test_a_damaged_sparse_tensor_is_not_loaded(indices, count, is_coalesced, words):
+    with pytest.raises(ValueError, match=words):
+        st.load(saved(st.sparse.SparseTensor(indices, st.ones(count), (2,), is_coalesced)))
+
+
+def test_functional_call_takes_a_state_with_a_sparse_buffer():
+    module, other, x = Graph(st.eye(2)), Graph(st.ones(2, 2)), st.randn(2, 2)
+    before = module(x)
+    assert st.func.functional_call(module, other.state_dict(), x, strict=True).equal(other(x)) and module(x).equal(before)
+
+
+@pytest.mark.parametrize("use_buffers", [False, True])
+def test_an_averaged_model_copies_a_sparse_buffer(use_buffers):
+    module = Graph(st.eye(2))
+    module.register_buffer("level", st.zeros(1))
+    average = st.optim.swa_utils.AveragedModel(module, use_buffers=use_buffers)
+    average.update_parameters(module)
+    module.adjacency, module.level = st.ones(2, 2).to_sparse(), st.ones(1)
+    average.update_parameters(module)
+    assert average.module.adjacency.to_dense().sum() == 4 and average.module.level == (0.5 if use_buffers else 1)
+
+
+def test_bilevel_takes_a_module_with_a_sparse_buffer():
+    from spiraltorch.bilevel import _nested
+
+    assert _nested.buffers(Graph(st.eye(2))) == ()
 
 
 @pytest.mark.parametrize("error, message, call", [

@@ -76,10 +76,12 @@ def test_extra_state(count):
         nested(nn.Linear).load_state_dict(state)
 
 
-def test_a_checkpoint_without_extra_state_loads():
+def test_a_checkpoint_without_extra_state_needs_strict_off():
     model, state = nested(Extra), nested(nn.Linear).state_dict()
-    with pytest.warns(UserWarning, match="1.0._extra_state"):
-        assert model.load_state_dict(state).missing_keys == ["1.0._extra_state"]
+    with pytest.raises(RuntimeError, match="1.0._extra_state: .*\n.*strict=False"):
+        model.load_state_dict(state)
+    assert not model[1][0].weight.equal(state["1.0.weight"])
+    assert model.load_state_dict(state, strict=False).missing_keys == ["1.0._extra_state"]
     assert model[1][0].weight.equal(state["1.0.weight"])
 
 

@@ -69,7 +69,7 @@ def is_valid_key(given: object, tuples: tuple[type, ...] = (tuple, frozenset)) -
 def reject_other_tensors(name: str) -> None:
     """Raise ValueError if a name without a substitute is one of those with which PyTorch rebuilds its tensors."""
     if name.startswith("torch._utils._rebuild"):
-        raise ValueError(f"names {name!r:.100}, but sparse, quantized, nested and meta tensors are not loaded; save dense tensors instead")
+        raise ValueError(f"names {name!r:.100}, but quantized, nested and meta tensors are not loaded; save dense tensors instead")
 
 
 def _key(given: object) -> typing.Any:

@@ -17,9 +17,10 @@ import typing
 import zipfile
 
 from .._core import devices, torch_mode
-from .._core.dtypes import DTYPES, NAME_ONLY, dtype, numpy
+from .._core.dtypes import DTYPES, NAME_ONLY, dtype, int64, numpy
 from .._tensor.base import Size
 from .._tensor.copying import attribute_dicts, is_internal, overrides, set_state
+from .._tensor.sparse import SparseTensor, sparse_coo_tensor
 from .._tensor.subclasses import with_class
 from .._tensor.tensor import Tensor
 from . import restricted_pickle, stored_dtypes, zip_reader
@@ -100,6 +101,19 @@ def _device(name: object, index: object = None) -> devices.device:
         raise ValueError(str(mistake)) from None
 
 
+def _layout(name: object) -> devices.layout:
+    if type(name) is not str or name != "torch.sparse_coo":
+        raise ValueError("has a sparse tensor whose layout is not COO; convert it with to_sparse_coo() before saving it")
+    return devices.sparse_coo
+
+
+def _check_sparse(x: SparseTensor) -> None:
+    """Raise ValueError unless the coordinates of a filled tensor fit its values, its shape and its claim to be coalesced."""
+    checked = sparse_coo_tensor(x._coordinates, x._values(), x.shape, device="cpu")
+    if x.is_coalesced() and not checked.coalesce()._coordinates.equal(x._coordinates):
+        raise ValueError("has a sparse tensor that is marked as coalesced, but is not")
+
+
 class _TrustedUnpickler(pickle.Unpickler):
     """Python's unpickler, with the checkpoint's substitutes for the names that rebuild PyTorch's tensors."""
 
@@ -126,6 +140,7 @@ class _Checkpoint:
         self.options, self.max_storage = options, max_storage
         self.fill: typing.Callable[[Storage], None] = lambda storage: None  # called for a storage with new tensors
         self.storages: dict[str, Storage] = {}
+        self.sparse_tensors: list[SparseTensor] = []
 
     def storage(self, given: typing.Any) -> typing.Any:
         """Return the object for a persistent ID."""
@@ -159,8 +174,23 @@ class _Checkpoint:
             made = made._to_meta()
         return made.requires_grad_(requires_grad is True and made.dtype._category > 1)
 
+    def sparse_tensor(self, layout: object, data: object) -> SparseTensor:
+        """Implement _rebuild_sparse_tensor. The coordinates may not be filled yet, so ``finish`` checks them."""
+        if layout is not devices.sparse_coo or type(data) is not tuple or len(data) not in (3, 4):
+            raise ValueError("has a sparse tensor that is damaged")
+        indices, values, shape = data[:3]
+        if not (isinstance(indices, Tensor) and isinstance(values, Tensor)) or indices.dtype is not int64:
+            raise ValueError("has a sparse tensor without int64 indices or without values")
+        self.options.budget.take_elements(indices.numel() + values.numel())  # expanded views would make the check slow
+        is_coalesced = len(data) == 4 and data[3] is True
+        self.sparse_tensors.append(SparseTensor(indices, values, stored_dtypes.counts("size", shape), is_coalesced))
+        return self.sparse_tensors[-1]
+
     def finish(self) -> None:
-        """Move the filled tensors to their GPUs."""
+        """Check the filled tensors, and move them to their GPUs."""
+        for each in self.sparse_tensors:
+            if not (each.is_meta or each._coordinates.is_meta):
+                _check_sparse(each)
         for storage in self.storages.values():
             if storage.device is not None and storage.device != "meta":
                 storage.move_to(storage.device)
@@ -195,6 +225,7 @@ class _Checkpoint:
             "torch._utils._rebuild_tensor_v3": self.tensor_of_bytes,
             "torch._utils._rebuild_parameter": _parameter, "torch._utils._rebuild_parameter_with_state": _parameter,
             "torch._tensor._rebuild_from_type_v2": self.tensor_with_attributes, "torch.torch_version.TorchVersion": _text,
+            "torch._utils._rebuild_sparse_tensor": self.sparse_tensor, "torch.serialization._get_layout": _layout,
             "torch.Size": _size, "torch.device": _device, "numpy.dtype": _NumPyType,
             "numpy.core.multiarray.scalar": _NumPyType.number, "numpy._core.multiarray.scalar": _NumPyType.number}
         kinds = {**{name: kind for kind, name in STORAGES.items()}, "complex32": "C32", "storage.UntypedStorage": "U8"}

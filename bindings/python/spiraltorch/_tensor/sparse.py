@@ -45,7 +45,7 @@ class SparseTensor:
     subclass of ``Tensor``: for an operator that is not a method here, call ``to_dense`` first.
     """
 
-    layout, is_sparse, is_meta = devices.sparse_coo, True, False
+    layout, is_sparse = devices.sparse_coo, True
     __array_ufunc__ = None
 
     def __init__(self, indices: Tensor, values: Tensor, shape: _Shape, is_coalesced: bool = False) -> None:
@@ -66,7 +66,7 @@ class SparseTensor:
 
     def __getattr__(self, name: str) -> typing.Any:
         if name in ("dtype", "device", "is_floating_point", "is_complex", "requires_grad", "is_leaf", "_device",
-                    "is_cpu", "is_cuda", "is_ipu", "is_maia", "is_mps", "is_mtia", "is_vulkan", "is_xla", "is_xpu"):
+                    "is_cpu", "is_cuda", "is_ipu", "is_maia", "is_meta", "is_mps", "is_mtia", "is_vulkan", "is_xla", "is_xpu"):
             return getattr(self._entries, name)
         if name in ("bfloat16", "clone", "cpu", "cuda", "detach", "double", "float", "half", "long", "neg", "to", "type", "type_as"):
             return lambda *args, **options: self._with(getattr(self._entries, name)(*args, **options))
@@ -102,6 +102,15 @@ class SparseTensor:
     def requires_grad_(self, requires_grad: bool = True) -> SparseTensor:
         """Set whether the values require a gradient, and return this tensor."""
         self._entries = self._entries.data.requires_grad_(requires_grad) if self._entries.is_leaf else self._entries
+        return self
+
+    def copy_(self, src: typing.Any, non_blocking: bool = False) -> SparseTensor:
+        """Replace the entries with copies of those of a sparse tensor of the same shape, and return this tensor."""
+        if not isinstance(src, SparseTensor) or src._shape != self._shape:
+            raise ArgumentError(f"src: expected a sparse tensor of shape {self._shape}; convert a dense one with to_sparse()")
+        entries = src._entries.to(self.device, self.dtype, copy=True)
+        self._coordinates, self._is_coalesced, self._plans = src._coordinates.to(self.device, copy=True), src._is_coalesced, {}
+        self._entries = entries.requires_grad_() if self.requires_grad else entries
         return self
 
     def __len__(self) -> int:

@@ -54,8 +54,8 @@ def names(tree: object, argument: str = "") -> list[typing.Any] | None:
 
 
 def buffers(tree: object) -> tuple[Tensor, ...]:
-    """Return the buffers of all modules."""
-    return tuple(each for _, node in _walk(tree) if isinstance(node, Module) for each in node.buffers())
+    """Return the dense buffers of all modules. A forward pass cannot write to a sparse one."""
+    return tuple(each for _, node in _walk(tree) if isinstance(node, Module) for each in node.buffers() if not each.is_sparse)
 
 
 def rebuilt(tree: object, values: typing.Iterator[typing.Any]) -> typing.Any:

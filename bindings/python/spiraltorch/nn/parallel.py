@@ -160,8 +160,10 @@ class DistributedDataParallel(DataParallel):
             self._st_broadcast(self.buffers())
 
     def _st_broadcast(self, tensors: typing.Iterable[Tensor]) -> None:
+        tensors = list(tensors)
         with no_grad():
-            for bucket in _buckets(tensors, self.bucket_bytes_cap):
+            _broadcast_sparse([each for each in tensors if each.is_sparse])
+            for bucket in _buckets((each for each in tensors if not each.is_sparse), self.bucket_bytes_cap):
                 flat = parameters_to_vector(bucket)
                 before = _bytes_of(flat)
                 dist.broadcast(flat, 0)
@@ -170,6 +172,17 @@ class DistributedDataParallel(DataParallel):
                     start, end = end, end + each.nbytes
                     if after[start:end] != before[start:end]:  # a write would invalidate retained graphs that use a constant buffer
                         each.copy_(source)
+
+
+def _broadcast_sparse(tensors: list[typing.Any]) -> None:
+    """Copy sparse tensors from rank 0. The ranks may have different numbers of entries, so they cannot share a bucket."""
+    if not tensors:
+        return
+    by_rank: list[typing.Any] = [None] * dist.get_world_size()
+    is_source = dist.get_rank() == 0
+    dist.all_gather_object(by_rank, [each.data.cpu() for each in tensors] if is_source else None)
+    for each, source in () if is_source else zip(tensors, by_rank[0], strict=True):
+        each.copy_(source)
 
 
 def _check_replicas(named: typing.Iterable[tuple[str, Tensor]]) -> None:

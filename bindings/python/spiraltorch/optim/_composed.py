@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import typing
-import warnings
 
 from .._core.dtypes import dtype, numpy
 from .._core.grad_mode import enable_grad, no_grad
@@ -53,8 +52,7 @@ class BuiltinOptimizer(Optimizer):
 
     def __init__(self, params: Params, *, differentiable: bool = False, **defaults: typing.Any) -> None:
         if differentiable:
-            warnings.warn("differentiable: steps are not tracked by autograd; use spiraltorch.bilevel to differentiate through training",
-                          stacklevel=3)
+            defaults["differentiable"] = True
         super().__init__(params, defaults)
 
     def _st_check_group(self, group: Group) -> None:
@@ -112,7 +110,11 @@ class ComposedOptimizer(BuiltinOptimizer):
         """Update every parameter that has a gradient.
 
         If `closure` is given, it is called first to compute the loss and the gradients, and its result is returned.
+        Raises NotImplementedError if the optimizer was created with ``differentiable=True``.
         """
+        if self.defaults.get("differentiable"):
+            raise NotImplementedError("differentiable: steps are not tracked by autograd; pass differentiable=False, or use "
+                                      "spiraltorch.bilevel to differentiate through training")
         loss = None
         if closure is not None:
             with enable_grad():

@@ -57,7 +57,7 @@ class AveragedModel(Module):
     """A copy of `model`, in ``module``, whose parameters are averages over the calls of ``update_parameters``.
 
     The default is the arithmetic mean. ``avg_fn(average, value, count)`` returns another average of one tensor, and `multi_avg_fn` updates
-    a list of them in place. Buffers are copied from the model, or averaged too with `use_buffers`.
+    a list of them in place. Buffers are copied from the model, or with `use_buffers` the dense ones are averaged too.
     """
 
     def __init__(self, model: Module, device: DeviceLike = None, avg_fn: _Average | None = None,
@@ -76,10 +76,13 @@ class AveragedModel(Module):
     @no_grad()
     def update_parameters(self, model: Module) -> None:
         """Add the current parameters of `model` to the averages."""
-        averages, values = ([*source.parameters(), *source.buffers()] for source in (self.module, model))
+        averages, values = ([*source.parameters(), *sorted(source.buffers(), key=lambda each: each.is_sparse)]
+                            for source in (self.module, model))
         values = [new.data.to(old.device) for old, new in zip(averages, values, strict=True)]
         count: Tensor = self.n_averaged
-        averaged = 0 if count == 0 else len(averages) if self.use_buffers else len(list(model.parameters()))
+        averaged = sum(not each.is_sparse for each in averages) if self.use_buffers else len(list(model.parameters()))
+        if count == 0:
+            averaged = 0
         if averaged:
             (self.multi_avg_fn or _in_place(self.avg_fn or get_swa_avg_fn()))(averages[:averaged], values[:averaged], count)
         for old, new in zip(averages[averaged:], values[averaged:], strict=True):
