@@ -11,7 +11,7 @@ aliases and with `out=`. Values, dtypes, shapes, gradients and the sharing of me
 
     whole     if all calls with float32, int64 and bool agree, and no call with another dtype differs;
     partial   if some of the former raise an error;
-    wrong     if any call returns something else than PyTorch does, or gives an ArgumentWarning;
+    wrong     if any call returns something else than PyTorch does;
     missing   if it does not exist;
     untested  if none of its samples could be recorded.
 
@@ -117,8 +117,6 @@ def check(torch, name, cases, tolerances, verbose=False, device="cpu"):
             before = torch.accelerator.counts().fallbacks if device != "cpu" else 0
             try:
                 outcome = run(torch, case.form, case.function, case.sample, canonical_form(name), strided, device)
-            except torch.ArgumentWarning as warning:
-                exists, notes, note, kind, details = True, wrong, f"warning: {warning}", "warning", ""
             except Exception as error:
                 exists |= not is_absence(error)
                 notes, note = rejected, f"{type(error).__name__}: {error}"[:150] if case.dtype in MAIN_DTYPES else None
@@ -148,7 +146,6 @@ def check_all(patterns, verbose, device=None, dtypes=None):
     import spiraltorch
 
     spiraltorch.as_torch(cuda=device)
-    warnings.simplefilter("error", spiraltorch.ArgumentWarning)
     verdicts, dropped, calls = {}, collections.Counter(), 0
     for label in selected(index, patterns):
         cases = [each for each in pickle.loads((folder / index[label]["file"]).read_bytes()) if dtypes is None or each.dtype in dtypes]

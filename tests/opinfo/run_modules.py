@@ -60,7 +60,6 @@ def check_all(patterns, verbose):
     import spiraltorch
 
     spiraltorch.as_torch()
-    warnings.simplefilter("error", spiraltorch.ArgumentWarning)
     verdicts, dropped = {}, collections.Counter()
     for name in names:
         cases = pickle.loads((folder / index[name]["file"]).read_bytes())

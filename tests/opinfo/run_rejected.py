@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Checks that a call which PyTorch rejects is right, or warns.
+"""Checks that a call which PyTorch rejects is right, or raises an error.
 
     python tests/opinfo/run_rejected.py [-v] [--device NAME] [--save FILE] [--against FILE] [PATTERN ...]
 
@@ -8,13 +8,12 @@ result is PyTorch's for the same values in float64, complex128 or int64. A call 
 
     refused    if it raises an error;
     right      if it gives the expected result;
-    warned     if it does not, but gives a warning;
     unchecked  if it has no expected result, as for another shape;
     narrow     if all operands and results are bools or narrow integers, which wrap around;
     wrong      otherwise.
 
 The run fails unless rejected_differences.txt lists exactly the wrong ones. To check a change, run an earlier build with --save and the new
-one with --against, which also fails if an answer has become an error, or if a right result has another dtype.
+one with --against, which also fails if an answer that was not wrong has become an error, or if a right result has another dtype.
 """
 import argparse
 import collections
@@ -33,33 +32,26 @@ import spiraltorch
 
 DIFFERENCES = run.HERE / "rejected_differences.txt"
 SOURCES = ("rejected_calls.py", "variants.py", "module_calls.py", "record.py", "record_modules.py", "passing.txt")
-# By name, since earlier builds lack the first. An integer division by zero gives the second.
-CATEGORIES = ("ArgumentWarning", "RuntimeWarning")
 
 Key = tuple[str, int]  # a label, and the position of a case in its recording
 Outcome = collections.namedtuple("Outcome", "verdict dtypes")
 
 
-def verdict_of(name: str, case: Rejected, found: Arrays, has_warned: bool) -> str:
+def verdict_of(name: str, case: Rejected, found: Arrays) -> str:
     if case.expected is None:
-        return "warned" if has_warned else "unchecked"
+        return "unchecked"
     if case.is_random or name in UNINITIALIZED or agree(found, case.expected, 2e-2 if "float16" in case.change else 1e-3):
         return "right"
-    if has_warned:
-        return "warned"
     is_narrow = case.kind == "dtype" and all(each.dtype.kind in "biu" and each.itemsize < 4 for each in found)
     return "narrow" if is_narrow else "wrong"
 
 
 def outcome_of(name: str, case: Rejected, device: str) -> Outcome:
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
-        try:
-            found = results_of(spiraltorch, name, case.form, case.function, case.sample, device)
-        except Exception:
-            return Outcome("refused", [])
-    has_warned = any(each.category.__name__ in CATEGORIES for each in caught)
-    return Outcome(verdict_of(name, case, found, has_warned), [each.dtype.name for each in found])
+    try:
+        found = results_of(spiraltorch, name, case.form, case.function, case.sample, device)
+    except Exception:
+        return Outcome("refused", [])
+    return Outcome(verdict_of(name, case, found), [each.dtype.name for each in found])
 
 
 def listed_differences() -> set[tuple[str, str]]:
@@ -73,11 +65,11 @@ def listed_differences() -> set[tuple[str, str]]:
 
 
 def regressions(before: dict[Key, Outcome], now: dict[Key, Outcome]) -> dict[str, str]:
-    """Describe the answers that have become errors, and the right results that have changed."""
+    """Describe the right results that have changed, and the answers that have become errors without being wrong."""
     found = {}
     for key in sorted(before.keys() & now.keys()):
         old, new = before[key], now[key]
-        if (new.verdict == "refused" and old.verdict != "refused") or (old.verdict == "right" and new != old):
+        if (new.verdict == "refused" and old.verdict not in ("refused", "wrong")) or (old.verdict == "right" and new != old):
             found[f"{key[0]}, {old.verdict} in {old.dtypes}"] = f"now {new.verdict} in {new.dtypes}"
     return found
 
@@ -111,6 +103,7 @@ def main() -> int:
     parser.add_argument("--against", type=Path, metavar="FILE", help="compare with the outcomes that another build saved")
     options = parser.parse_args()
     numpy.seterr(all="ignore")
+    warnings.simplefilter("ignore")
 
     outcomes, wrong = check_all(options.patterns, options.device, options.verbose)
     print(json.dumps(collections.Counter(each.verdict for each in outcomes.values())))

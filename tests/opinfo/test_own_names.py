@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Functions that PyTorch lacks, or has no samples for, in narrow and mixed dtypes: an answer is that for float64, or comes with a warning.
+"""Functions that PyTorch lacks, or has no samples for, in narrow and mixed dtypes: an answer is that for float64.
 
 Each operand takes each dtype in turn, and then all do, as tensors and as arrays. X and Y are matrices, and V and W vectors.
 """
@@ -61,16 +61,15 @@ def operand(name, dtype):
     return (uniform * LARGEST.get(dtype, 120) + imaginary).astype(dtype)
 
 
-def silent_answer(code, operands):
-    """Return the arrays of a result, or None after an error or a warning."""
-    with warnings.catch_warnings(record=True) as caught:
-        warnings.simplefilter("always")
+def answer_of(code, operands):
+    """Return the arrays of a result, or None after an error."""
+    with warnings.catch_warnings(action="ignore"):
         try:
             found = eval(code, NAMESPACE, operands)
         except Exception:
             return None
     parts = found if isinstance(found, tuple) else [found]
-    return None if caught else [numpy.asarray(each.numpy() if st.is_tensor(each) else each) for each in parts]
+    return [numpy.asarray(each.numpy() if st.is_tensor(each) else each) for each in parts]
 
 
 def agree(found, expected, dtype):
@@ -80,7 +79,7 @@ def agree(found, expected, dtype):
 
 
 @pytest.mark.parametrize("call", CALLS)
-def test_an_answer_is_right_or_warns(call):
+def test_an_answer_is_right(call):
     names, code = "".join(sorted(set(re.findall(r"\b[XYVW]\b", call)))), compile(call, "<call>", "eval")
     subsets = sorted({*names, names})
     array_subsets = ["", *(each for each in subsets if each != names or "(" in call)]  # an operator of two arrays is NumPy's
@@ -89,10 +88,10 @@ def test_an_answer_is_right_or_warns(call):
     for dtype, changed in itertools.product(DTYPES, subsets):
         arrays = {name: operand(name, dtype if name in changed else "float32") for name in names}
         wide = {name: st.tensor(each.astype(numpy.result_type(each, "float64"))) for name, each in arrays.items()}
-        expected = silent_answer(code, wide)
+        expected = answer_of(code, wide)
         for as_arrays in array_subsets:
             tensors = {name: st.tensor(each, dtype=each.dtype) for name, each in arrays.items() if name not in as_arrays}
-            if (found := silent_answer(code, arrays | tensors)) is None:
+            if (found := answer_of(code, arrays | tensors)) is None:
                 continue
             wraps_around = len(changed) > 1 and all(each.dtype.kind in "biu" and each.itemsize < 4 for each in found)
             if expected and all(agree(ours, theirs, dtype) for ours, theirs in zip(found, expected, strict=True)):

@@ -13,8 +13,8 @@ import run_rejected  # noqa: E402
 from rejected_calls import Rejected  # noqa: E402
 from run_rejected import Outcome  # noqa: E402
 
-LISTED_COUNT = 23
-MOST_WRONG = 63  # calls; the list names only their operators and dtypes
+LISTED_COUNT = 7
+MOST_WRONG = 26  # calls; the list names only their operators and dtypes
 LEAST_RIGHT = 9600  # so that refusing every call cannot pass
 
 
@@ -39,18 +39,18 @@ def test_each_listed_difference_has_a_reason():
         assert paragraph.startswith("# ")
 
 
-@pytest.mark.parametrize(("found", "dtype", "has_warned", "verdict"), [
-    (2, "float32", False, "right"), (254, "float32", False, "wrong"), (254, "int64", False, "wrong"), (254, "float32", True, "warned"),
-    (254, "uint8", False, "narrow"),
+@pytest.mark.parametrize(("found", "dtype", "verdict"), [
+    (2, "float32", "right"), (254, "float32", "wrong"), (254, "int64", "wrong"), (254, "uint8", "narrow"),
 ])
-def test_differences_are_found(found, dtype, has_warned, verdict):
+def test_differences_are_found(found, dtype, verdict):
     case = Rejected("function", None, "dtype", "uint8", None, "", [numpy.array(2.0)], False)
-    assert run_rejected.verdict_of("dist", case, [numpy.array(found, dtype)], has_warned) == verdict
+    assert run_rejected.verdict_of("dist", case, [numpy.array(found, dtype)]) == verdict
 
 
 @pytest.mark.parametrize(("before", "now", "count"), [
     (Outcome("wrong", ["int8"]), Outcome("right", ["int64"]), 0), (Outcome("refused", []), Outcome("refused", []), 0),
     (Outcome("unchecked", ["int8"]), Outcome("refused", []), 1), (Outcome("right", ["int8"]), Outcome("right", ["int64"]), 1),
+    (Outcome("wrong", ["int8"]), Outcome("refused", []), 0),
 ])
 def test_new_errors_and_dtypes_are_found(before, now, count):
     assert len(run_rejected.regressions({("dist", 0): before}, {("dist", 0): now})) == count

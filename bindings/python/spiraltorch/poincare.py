@@ -3,7 +3,7 @@
 
 Inputs are arrays of any library with shape (..., dim), and broadcast against each other. A result has the library of the first input, and
 is float64 if any input is. Points on or outside the boundary are treated as points just inside it. add, exp, log, distance and linear are
-differentiable for spiraltorch tensors. PyTorch's tensors and the curvature get no gradient, and give a GradientWarning if they need one.
+differentiable for spiraltorch tensors. PyTorch's tensors and the curvature get no gradient, so one that needs it raises TypeError.
 
 An invalid curvature raises ValueError, and a NaN or infinite element raises spiraltorch.Error. The formulas are from Ganea, Becigneul and
 Hofmann, Hyperbolic Neural Networks, 2018.

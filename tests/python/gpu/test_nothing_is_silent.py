@@ -134,10 +134,11 @@ def test_only_listed_modules_download_by_themselves():
     assert {path.relative_to(package).with_suffix("").as_posix() for path in found} <= set(" ".join(DOWNLOADING.values()).split())
 
 
-def test_the_warning_for_pytorch_follows_its_grad_mode():
+def test_the_error_for_pytorch_follows_its_grad_mode():
     torch = pytest.importorskip("torch")
     points = torch.tensor([[0.3, 0.1]], requires_grad=True)
-    with pytest.warns(st.GradientWarning, match="geoopt"):
-        found = st.poincare.exp(points)
+    with pytest.raises(TypeError, match="geoopt"):
+        st.poincare.exp(points)
+    found = st.poincare.exp(points.detach())
     with warnings.catch_warnings(action="error"), torch.no_grad():
         assert torch.equal(st.poincare.exp(points), found)

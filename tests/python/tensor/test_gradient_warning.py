@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""What GradientWarning says, and when it stays away. tests/python/gpu/test_nothing_is_silent.py checks that it is never missing."""
+"""The errors and warnings for a gradient that would be lost. tests/python/gpu/test_nothing_is_silent.py checks that none is missing."""
 
 import pytest
 
 import spiraltorch as st
+import spiraltorch.nn.functional as F
 
 pytestmark = pytest.mark.filterwarnings("error")
 POINTS = st.tensor([[0.3, 0.1], [-0.2, 0.4]])
@@ -13,13 +14,39 @@ POINTS = st.tensor([[0.3, 0.1], [-0.2, 0.4]])
     "words, call",
     [
         ("curvature: .*geoopt", lambda c: st.poincare.exp(POINTS, curvature=-c)),
-        ("order: .*tensor operators", lambda order: st.fft.differint(POINTS, order)),
-        ("scale: .*multiply the query", lambda scale: st.nn.functional.scaled_dot_product_attention(POINTS, POINTS, POINTS, scale=scale)),
+        ("order: ", lambda order: st.fft.differint(POINTS, order)),
+        ("scale: .*multiply the query", lambda scale: F.scaled_dot_product_attention(POINTS, POINTS, POINTS, scale=scale)),
         ("q: ", lambda q: st.quantile(POINTS, q, (0, 1))),
-        ("stack", lambda each: POINTS + [each, each]),
+        ("eps: ", lambda eps: F.layer_norm(POINTS, (2,), eps=eps)),
+        ("fill_value: ", lambda value: st.full((2,), value)),
+        ("value: ", lambda value: F.pad(POINTS, (1, 0), value=value)),
+        ("temperature: .*divide x", lambda temperature: F.soft_topk(POINTS, 1, temperature)),
+        ("start, end or step: ", lambda step: st.arange(0, 2, step)),
+        ("std: .*rsample", lambda std: st.empty(2).normal_(0, std) * 0),
+        ("running_var: ", lambda each: F.batch_norm(POINTS, st.zeros(2), st.ones(2) * each)),
     ],
 )
-def test_it_names_the_argument_the_way_to_learn_and_the_calling_line(words, call):
+def test_a_number_that_would_get_no_gradient_is_refused(words, call):
+    number, expected = st.tensor(0.5, requires_grad=True), call(0.5).tolist()
+    with pytest.raises(TypeError, match=f"^{words}"):
+        call(number)
+    assert call(number.detach()).tolist() == expected
+    with st.no_grad():
+        assert call(number).tolist() == expected
+
+
+@pytest.mark.parametrize(
+    "words, call",
+    [
+        ("stack", lambda each: POINTS + [each, each]),
+        ("data: .*stack", lambda each: st.tensor([each])),
+        ("end: ", lambda end: st.linspace(0, end, 3)),
+        ("mean: .*rsample", lambda mean: st.normal(st.ones(2) * mean, 0.0)),
+        ("x: .*index it", lambda each: st.unique(POINTS * each)),
+        ("weights: .*index_add", lambda each: st.bincount(st.tensor([0, 0]), POINTS[0] * each)),
+    ],
+)
+def test_the_warning_names_the_argument_the_way_to_learn_and_the_calling_line(words, call):
     number, expected = st.tensor(0.5, requires_grad=True), call(0.5).tolist()
     with pytest.warns(st.GradientWarning, match=words) as caught:
         assert call(number).tolist() == expected

@@ -148,8 +148,6 @@ def test_other_definitions():
     x, labels = torch.tensor([[1e-4, 0.0]]), torch.tensor([-5, 1])
     numpy.testing.assert_allclose(nn.RMSNorm(2)(x).detach().numpy(), x.numpy() / math.sqrt(1e-8 / 2 + 2**-23), rtol=1e-5)
     numpy.testing.assert_allclose(F.rms_norm(x, (2,), None, 1e-6).numpy(), x.numpy() / math.sqrt(1e-8 / 2 + 1e-6), rtol=1e-5)
-    with pytest.warns(UserWarning, match="ignoring the label -5, although ignore_index is -100, is an extension"):
-        assert F.cross_entropy(torch.zeros(2, 4), labels).item() == pytest.approx(math.log(4))
     assert F.cross_entropy(torch.zeros(2, 4), labels, ignore_index=-5).item() == pytest.approx(math.log(4))
 
 

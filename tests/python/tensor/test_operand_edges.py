@@ -51,11 +51,12 @@ def test_comparisons_with_none_and_with_a_tolerance_for_each_element():
 @pytest.mark.parametrize("divide", [operator.floordiv, operator.mod, operator.ifloordiv, st.fmod, st.Tensor.remainder_,
                                     lambda x, y: x.div_(y, rounding_mode="trunc")])
 @pytest.mark.filterwarnings("error")
-def test_integer_division_by_zero_warns(divide):
+def test_integer_division_by_zero_raises(divide):
     for divisor in (0, st.tensor([0, 1]), numpy.array([0, 1])):
-        with pytest.warns(RuntimeWarning, match="division by zero") as caught:
-            assert divide(st.tensor([7, 7]), divisor)[0] == 0
-        assert [each.filename for each in caught] == [__file__]
+        x = st.tensor([7, 7])
+        with pytest.raises(ZeroDivisionError, match="division by zero") as caught:
+            divide(x, divisor)
+        assert isinstance(caught.value, RuntimeError) and x.tolist() == [7, 7]
     assert divide(st.tensor([6]), st.tensor([4])).item() in (1, 2)
     assert not divide(st.tensor([7.0]), 0).isfinite()
 

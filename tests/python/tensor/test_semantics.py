@@ -120,7 +120,7 @@ def test_writes_are_differentiable(statement, values, gradient):
 
 
 @pytest.mark.parametrize(("expression", "expected"), [
-    ("x[::-1]", [3, 2, 1]), ("x.gather(0, st.tensor([-1, 1]))", [0, 2]), ("st.randint(x, x + 1, (3,))", [1, 2, 3]),
+    ("x[::-1]", [3, 2, 1]), ("st.randint(x, x + 1, (3,))", [1, 2, 3]),
     ("st.randperm([7, 7])", [7, 7]), ("x.__setitem__(slice(None, None, -2), st.tensor([8, 9])) or x", [9, 2, 8]),
 ])
 def test_extensions_warn(expression, expected):

@@ -34,11 +34,15 @@ class BoundsError(IndexError, RuntimeError):
 
 
 class ArgumentBoundsError(BoundsError, ArgumentError):
-    """An index, a label or an axis is out of range, where earlier releases raised ValueError."""
+    """An index, a label or an axis is out of range. It is a ValueError too, like the engine's error for a label."""
 
 
 class NumberOverflowError(OverflowError, RuntimeError):
     """A number does not fit in a tensor's dtype."""
+
+
+class IntegerDivisionError(ZeroDivisionError, RuntimeError):
+    """An integer is divided by zero."""
 
 
 class OutOfMemoryError(MemoryError, RuntimeError):

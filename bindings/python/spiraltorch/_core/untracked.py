@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Conversions of arguments that a function cannot differentiate. They warn if that drops a gradient, of SpiralTorch or of PyTorch."""
+"""Conversions of arguments that a function cannot differentiate. None drops a gradient of SpiralTorch or of PyTorch in silence.
+
+That is an error, except where PyTorch accepts the call too, or where a result is of use without gradients, as in a search.
+"""
 from __future__ import annotations
 
 import sys
@@ -30,7 +33,7 @@ def _is_tracked(x: Any) -> bool:
 
 
 def untracked_array(x: Any, name: str, advice: str = _COMPOSE) -> Any:
-    """Return an argument whose elements the caller reads outside the computation graph. `advice` names a way that does learn."""
+    """Return an argument whose elements are read outside the graph. Warns if it needs a gradient, and `advice` names a way to learn it."""
     if not _is_tracked(x):
         return x
     advice = "to learn its items, join them with stack()" if isinstance(x, (list, tuple)) else advice
@@ -38,10 +41,16 @@ def untracked_array(x: Any, name: str, advice: str = _COMPOSE) -> Any:
     return x if isinstance(x, (list, tuple)) else x.detach()
 
 
+def check_untracked(x: Any, name: str, advice: str = _COMPOSE) -> Any:
+    """Return an argument that the caller cannot differentiate. Raises TypeError if it needs a gradient."""
+    if _is_tracked(x):
+        raise TypeError(f"{name}: requires a gradient, but would get none from this call; {advice}, or else pass it with .detach()")
+    return x
+
+
 def untracked_number(x: Any, name: str, advice: str = _COMPOSE) -> Any:
-    """The same for one number. A tracked tensor becomes a Python number, and anything else is left for the caller to check."""
-    detached = x if type(x) in (float, int) else untracked_array(x, name, advice)
-    return detached if detached is x or detached.numel() != 1 else detached.item()
+    """The same for one number, which is usually a plain one. The caller checks its type."""
+    return x if type(x) in (float, int) else check_untracked(x, name, advice)
 
 
 set_module("spiraltorch", GradientWarning)

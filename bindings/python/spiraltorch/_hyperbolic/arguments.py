@@ -13,7 +13,7 @@ from .._core.downloads import warn_of_download
 from .._core.dtypes import ArrayLike, float32, float64, numpy
 from .._core.grad_mode import tracks_grad
 from .._core.masks import unmasked_array
-from .._core.untracked import untracked_array, untracked_number
+from .._core.untracked import check_untracked, untracked_number
 from .._tensor.creation import ones
 from .._tensor.fallback import on_host
 from .._tensor.ops import _POINCARE_ADD, _POINCARE_DISTANCE, _POINCARE_EXP, _POINCARE_LOG, _cast, _run, _wrap
@@ -32,7 +32,7 @@ def as_array(x: typing.Any, name: str) -> typing.Any:
             raise TypeError(f"{name}: has a gradient, which would be lost here; give {name}.detach()")
         x = on_host("hyperbolic geometry", x)._elements()
     elif type(x).__module__.partition(".")[0] == "torch":
-        x = untracked_array(x, name, _LEARN_POINTS).detach().cpu().resolve_conj()
+        x = check_untracked(x, name, _LEARN_POINTS).detach().cpu().resolve_conj()
     return unmasked_array(x, name)
 
 

@@ -7,6 +7,7 @@ and the operator table then calls `retry`. So a new operator works on GPUs befor
 """
 from __future__ import annotations
 
+import contextvars
 import functools
 import typing
 
@@ -16,6 +17,7 @@ from .._core.placement import on_host as on_host
 from .._engine import Value
 
 _Function = typing.Callable[..., typing.Any]
+is_on_stand_ins = contextvars.ContextVar("an operator runs on zeros that stand for meta tensors", default=False)
 
 
 def map_tensors(function: _Function, nested: typing.Any) -> typing.Any:
@@ -56,7 +58,11 @@ def retry(error: _engine.Error, name: str, function: _Function, args: typing.Any
     if getattr(error, "status", "") != "ST_E_DEVICE" or len(devices) != 1 or None in devices:
         raise error
     if devices == {"meta"}:
-        return next(each for each in tensors.values() if each.is_meta)._infer(name, function, args, keywords)
+        outer = is_on_stand_ins.set(True)
+        try:
+            return next(each for each in tensors.values() if each.is_meta)._infer(name, function, args, keywords)
+        finally:
+            is_on_stand_ins.reset(outer)
     device, copies = devices.pop(), {key: to_device(each, None) for key, each in tensors.items()}
     public_name = name if name.startswith("__") else name.removeprefix("_")
     placement.count_fallback(public_name)  # after the download, which raises the real error if the GPU is unusable

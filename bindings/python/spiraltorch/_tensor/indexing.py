@@ -16,6 +16,7 @@ from .._core.grad_mode import no_grad, tracks_grad
 from .._core.masks import unmasked_array
 from . import ops, views
 from .fallback import to_device
+from .operators.primitives import check_fill_value, check_truncation, lost_part
 from .ops import Tensor
 
 _Index = tuple[typing.Any, ...]
@@ -48,13 +49,18 @@ def _axes_indexed_by(part: object) -> int:
     return 0 if part is None or part is Ellipsis else len(part._shape) if isinstance(part, Tensor) and part._kind in _MASKS else 1
 
 
+def _parts_of(index: object) -> _Index:
+    """Return the parts of an index. Some lists count as tuples, by PyTorch's deprecated rule, which NumPy has dropped."""
+    if type(index) is not list:
+        return index if isinstance(index, tuple) else (index,)
+    has_basic_part = any(each is None or each is Ellipsis or type(each) is slice for each in index)
+    is_tuple = has_basic_part or (len(index) < 32 and any(isinstance(item, _NESTED) for item in index))
+    return tuple(index) if is_tuple else (index,)
+
+
 def _parse(x: Tensor, index: object) -> tuple[_Index, _Advanced]:
     """Split an index into the integers, slices and None that select a region, and the advanced indices into that region."""
-    if type(index) is list and any(each is None or each is Ellipsis or type(each) is slice for each in index):
-        index = tuple(index)
-    elif type(index) is list and len(index) < 32 and any(isinstance(item, _NESTED) for item in index):
-        index = tuple(index)  # PyTorch's deprecated rule, which NumPy has dropped
-    parts = index if isinstance(index, tuple) else (index,)
+    parts = index if type(index) is tuple else _parts_of(index)
     kinds = list(map(type, parts))
     is_basic = _BASIC.issuperset(kinds)
     if is_basic and len(parts) <= len(x._shape) and types.EllipsisType not in kinds:
@@ -290,10 +296,33 @@ def put(x: Tensor, index: object, value: object, kind: int) -> None:
         _engine.map_into(target, _COPY, source if kind == _SET else target + source)
 
 
+def is_masked_fill(parts: typing.Iterable[typing.Any], value: typing.Any) -> bool:
+    """Whether one value goes where a mask is true. PyTorch reads it as a number then, whatever its dtype."""
+    advanced = [part for part in map(_as_part, parts) if isinstance(part, Tensor)]
+    return isinstance(value, Tensor) and value.numel() == 1 and len(advanced) == 1 and advanced[0]._kind in _MASKS
+
+
+def _check_assigned(x: Tensor, index: object, value: typing.Any) -> None:
+    """Raise TypeError if a write to advanced indices would cut fractions or imaginary parts. Other writes convert, like ``copy_``."""
+    is_sequence = isinstance(value, (list, tuple))
+    if not (is_sequence or lost_part(value, x.dtype)):
+        return
+    parts = _parts_of(index)
+    if is_masked_fill(parts, value):
+        check_fill_value(value, x.dtype)
+    elif any(isinstance(part, Tensor) and part._shape for part in map(_as_part, parts)):
+        check_truncation("value", real_array(value, True) if is_sequence and value else value, x.dtype)
+
+
 def write(x: Tensor, index: object, value: object) -> None:
     """Implement ``x[index] = value``. Autograd tracks the write."""
     if x.requires_grad and x.is_leaf and _engine.is_recording():
         raise RuntimeError("writing to elements of a tensor that requires a gradient; do it under no_grad()")
+    if type(value) is float:
+        if "int" in x._kind:
+            check_fill_value(value, x.dtype)
+    elif type(value) is not int and getattr(value, "_kind", "") != x._kind:
+        _check_assigned(x, index, value)
     put(x, index, value, _SET)
 
 

@@ -10,7 +10,7 @@ import typing
 
 from .._core import dtypes
 from .._core.dtypes import dtype
-from .._core.untracked import untracked_array
+from .._core.untracked import untracked_number
 from .operators.primitives import Number, Operand
 from .ops import Tensor
 
@@ -18,6 +18,7 @@ Array = typing.Any
 Shape = tuple[int, ...]
 Draw = typing.Callable[[int], Array]  # returns that many numbers
 
+LEARN_BY_RSAMPLE = "to learn it, use rsample() of spiraltorch.distributions"
 _BLOCK = 1 << 16  # numbers that are drawn at a time: they may be float64, and must not double the memory of a large tensor
 
 
@@ -31,8 +32,8 @@ def fill_in_blocks(x: Tensor, draw: Draw) -> Tensor:
 
 
 def untracked_parameters(**given: typing.Any) -> list[typing.Any]:
-    """Return the parameters of a draw that passes no gradient to them."""
-    return [untracked_array(each, name, "to learn it, use rsample() of spiraltorch.distributions") for name, each in given.items()]
+    """Return the numbers that parametrize a draw. Raises TypeError if one needs a gradient."""
+    return [untracked_number(each, name, LEARN_BY_RSAMPLE) for name, each in given.items()]
 
 
 def of_parts(kind: dtype, draw: Draw, scale: float = 1) -> Draw:

@@ -39,7 +39,7 @@ def _has_axes(*arguments: typing.Any) -> bool:
 
 def constant_(tensor: Tensor, val: float) -> Tensor:
     """Fill `tensor` with `val`, and return it."""
-    return _filled(tensor, val)
+    return _filled(tensor, val.detach() if isinstance(val, Tensor) else val)
 
 
 def zeros_(tensor: Tensor) -> Tensor:

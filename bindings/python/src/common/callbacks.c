@@ -89,7 +89,7 @@ PyObject *st_py_call_for_tensors(const char *function, PyObject *arguments, PyOb
 
 PyObject *st_py_untracked(PyObject *given, const char *name) {
     if (!(PyType_GetFlags(Py_TYPE(given)) & Py_TPFLAGS_HEAPTYPE)) return Py_NewRef(given); /* Python's and NumPy's own types */
-    return st_py_call_with("spiraltorch._core.untracked", "untracked_array", "(Os)", given, name);
+    return st_py_call_with("spiraltorch._core.untracked", "check_untracked", "(Os)", given, name);
 }
 
 PyObject *st_py_plain_numbers(PyObject *given, const char *name) {

@@ -14,7 +14,7 @@ PyObject *st_py_call_with(const char *module, const char *function, const char *
 /* The same with the arguments of a vectorcall. keywords may be NULL. */
 PyObject *st_py_forward(const char *module, const char *function, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords);
 
-/* Returns a new reference to the argument, or NULL with an exception. A tracked tensor is detached, with a GradientWarning. */
+/* Returns a new reference to the argument, or NULL with an exception. A tensor that needs a gradient raises TypeError. */
 PyObject *st_py_untracked(PyObject *given, const char *name);
 
 /* The same, but an array of any library becomes Python's own numbers, by its tolist(). */

@@ -160,8 +160,8 @@ def test_what_has_no_answer_is_refused(call):
 
 
 def test_extensions_warn():
-    with pytest.warns(UserWarning, match="one value per channel"):
-        assert nn.BatchNorm1d(3)(waves(1, 3)).tolist() == [[0, 0, 0]]
+    with pytest.raises(ValueError, match="one value per channel"):
+        nn.BatchNorm1d(3)(waves(1, 3))
     with pytest.warns(UserWarning, match="False in place of a module"):
         assert list(nn.Sequential(False)) == [None]
     with pytest.warns(UserWarning, match="use nn.ParameterList"):

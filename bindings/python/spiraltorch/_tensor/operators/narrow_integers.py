@@ -30,6 +30,12 @@ def widened(x: _Argument) -> _Argument:
     return typing.cast(_Argument, typing.cast(Tensor, x).long())
 
 
+def difference(x: Tensor, other: Operand) -> Tensor:
+    """Return ``x - other``, as int64 for two bools. PyTorch subtracts the other narrow dtypes, so they wrap around as there."""
+    are_bools = getattr(x, "_kind", "") == getattr(other, "_kind", "") == "bool"
+    return x.long() - other if are_bools else x - other
+
+
 def _has_narrow_result(*given: typing.Any) -> bool:
     """Whether arithmetic on these operands gives a narrow dtype. They may be sparse, and those that are None do not count."""
     dense = [each._values() if getattr(each, "is_sparse", False) else each for each in given if each is not None]

@@ -14,8 +14,8 @@ from ..ops import Tensor
 from .complex_numbers import complex_
 from .einsum import tensordot
 from .joining import stack
-from .narrow_integers import widened, widened_factor
-from .primitives import COMPLEX, HALVES, Number, computing_dtype, elementwise, promoted
+from .narrow_integers import difference, widened, widened_factor
+from .primitives import COMPLEX, HALVES, Number, check_integral, computing_dtype, elementwise, promoted
 from .shapes import broadcast_shapes, broadcast_tensors
 from .table import op
 
@@ -181,7 +181,8 @@ def addmv(x: Tensor, mat: Tensor, vec: Tensor, *, beta: Number = 1, alpha: Numbe
 
 @op(inplace=True)
 def addr(x: Tensor, vec1: Tensor, vec2: Tensor, *, beta: Number = 1, alpha: Number = 1) -> Tensor:
-    """Return ``beta * x + alpha * outer(vec1, vec2)``."""
+    """Return ``beta * x + alpha * outer(vec1, vec2)``. For integer tensors, the factors must have no fractions."""
+    check_integral(promoted(x, vec1, vec2), beta=beta, alpha=alpha)
     return _accumulated(x, lambda a, b: a.outer(b), vec1, vec2, beta, alpha)
 
 
@@ -228,7 +229,7 @@ def cross(x: Tensor, other: Tensor, dim: int | None = None) -> Tensor:
     if any(len(shape) < x.ndim - axis or shape[axis - x.ndim] != 3 for shape in shapes):
         raise ArgumentError(f"cross: both operands need 3 elements along axis {axis}, but the shapes are {shapes[0]} and {shapes[1]}")
     a, b = x.unbind(axis), other.unbind(axis)
-    return stack([a[i - 2] * b[i - 1] - a[i - 1] * b[i - 2] for i in range(3)], axis)
+    return stack([difference(a[i - 2] * b[i - 1], a[i - 1] * b[i - 2]) for i in range(3)], axis)
 
 
 @op(method=False)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import typing
 
 from ... import _engine
-from ..._core.errors import ArgumentError
+from ..._core.errors import ArgumentError, DtypeError
 from ..._engine import TopK
 from ..ops import Tensor
 from .joining import cat
@@ -77,6 +77,8 @@ def _trapezoids(y: Tensor, x: Tensor | None, dx: Number | None, dim: int) -> tup
     """Return twice the area of each interval, and the axis of the intervals, counted from the end."""
     if x is not None and dx is not None:
         raise TypeError("dx: give either the coordinates x or their spacing dx")
+    if "bool" in (y._kind, getattr(x, "_kind", "")):
+        raise DtypeError("y, x: sums and differences of bools are logical, so they cannot be integrated; convert them with float()")
     axis = y._axis(dim)
     sides = _part(y, axis, 1, None) + _part(y, axis, None, -1)
     if x is None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from ..._tensor import functions as T
+from ..._tensor.operators.narrow_integers import difference
 from ..._tensor.tensor import Tensor
 from .arguments import check_axes, functional, rounds_once
 from .normalization import normalize
@@ -21,7 +22,7 @@ def cosine_similarity(x1: Tensor, x2: Tensor, dim: int = 1, eps: float = 1e-8) -
 @rounds_once
 def pairwise_distance(x1: Tensor, x2: Tensor, p: float = 2.0, eps: float = 1e-6, keepdim: bool = False) -> Tensor:
     """Return the `p`-norm of ``x1 - x2 + eps`` along the last axis."""
-    return (x1 - x2 + eps).norm(p, -1, keepdim)
+    return (difference(x1, x2) + eps).norm(p, -1, keepdim)
 
 
 @functional

@@ -7,7 +7,7 @@ import math
 import typing
 
 from ... import _engine
-from ..._core.dtypes import can_cast
+from ..._core.dtypes import can_cast, iinfo
 from ..._core.errors import ArgumentBoundsError, ArgumentError
 from ..._core.grad_mode import no_grad, tracks_grad
 from ..._tensor import functions as T, ops
@@ -215,7 +215,9 @@ def embedding_bag(indices: Tensor, weight: Tensor, offsets: OptionalTensor = Non
         rows, bags = embedding(indices[used], weight, scale_grad_by_freq=scale_grad_by_freq), bags[used]
         rows = rows if factors is None else rows * factors[used].unsqueeze(1)
 
-    start = rows.new_full((count + is_on_gpu, weight._shape[1]), -math.inf if mode == "max" else 0)
+    rows = rows.long() if rows._kind == "bool" else rows
+    lowest = iinfo(rows.dtype).min if rows.dtype._category == 1 else -math.inf
+    start = rows.new_full((count + is_on_gpu, weight._shape[1]), lowest if mode == "max" else 0)
     result = _engine.put(start, 0, (bags,), rows, MAX if mode == "max" else SUM, False)
 
     # An empty bag gives zeros, instead of minus infinity or a division by zero.

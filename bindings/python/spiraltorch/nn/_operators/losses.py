@@ -12,7 +12,7 @@ from ..._core.errors import ArgumentError, warn_caller
 from ..._core.untracked import untracked_number
 from ..._tensor import ops
 from ..._tensor.operators.joining import stack
-from ..._tensor.operators.narrow_integers import has_integers, never_wraps, widened
+from ..._tensor.operators.narrow_integers import difference, has_integers, never_wraps, widened
 from ..._tensor.operators.primitives import elementwise, operands
 from ..._tensor.tensor import Tensor
 from .activations import logsigmoid
@@ -81,7 +81,7 @@ def _errors(x: Tensor, target: Tensor) -> Tensor:
     target = target if isinstance(target, Tensor) else operands((x, target))[1]
     if x._shape != target._shape:
         warn_caller(f"target: has shape {target._shape}, and x {x._shape}; they are broadcast, which is usually a mistake")
-    return x - target
+    return difference(x, target)
 
 
 @functional
@@ -253,5 +253,5 @@ def gaussian_nll_loss(x: Tensor, target: Tensor, var: Tensor | float, full: bool
     if variance._shape == x._shape[:-1] != x._shape:
         variance = variance.unsqueeze(-1)
     variance = variance.where(variance >= eps, with_gradient_of(variance.clamp(min=eps), variance))
-    each = 0.5 * (variance.log() + (x - target).square() / variance)
+    each = 0.5 * (variance.log() + difference(x, target).square() / variance)
     return reduced(each + 0.5 * math.log(2 * math.pi) if full else each, reduction)

@@ -6,7 +6,7 @@ import typing
 
 from ... import _engine
 from ..._core.errors import ArgumentError
-from ..._tensor.operators.narrow_integers import widened
+from ..._tensor.operators.narrow_integers import difference, widened
 from ..._tensor.operators.primitives import MAX
 from ..._tensor.tensor import Tensor
 from .arguments import OptionalTensor, check_axes, functional, rounds_once
@@ -23,7 +23,7 @@ def margin_ranking_loss(input1: Tensor, input2: Tensor, target: Tensor, margin: 
     """Return ``max(0, margin - target * (input1 - input2))``. A target of 1 ranks `input1` higher, and -1 `input2`."""
     check_axes("input2", input2, input1.ndim)
     check_axes("target", target, input1.ndim)
-    return reduced((-target * (input1 - input2) + margin).clamp(min=0), reduction, size_average, reduce)
+    return reduced((-target * difference(input1, input2) + margin).clamp(min=0), reduction, size_average, reduce)
 
 
 @functional
