@@ -165,8 +165,10 @@ void st_learning_resume(st_context *context, const st_learner_setup *setup) {
 
 /* ---- running ---------------------------------------------------------------------------------------------------------- */
 
+/* A CPU's trials run on the call's own rows, however far apart those are. The plans that a GPU prepares are for contiguous input. */
 static int has_tuned_request(const st_plan *plan) {
-    return plan->request.row_stride == plan->request.cols && plan->request.col_stride == 1;
+    const st_rank_request *request = &plan->request;
+    return request->col_stride == 1 && (plan->caps.backend == ST_BACKEND_CPU || request->row_stride == request->cols);
 }
 
 int st_is_learnable(const st_plan *plan) { return plan->source != ST_SOURCE_CALLER && has_tuned_request(plan) && !st_gpu_hands_over(plan); }
@@ -250,7 +252,10 @@ static int check(const tuned_call *call, const st_plan *plan, const st_rank_buff
     return outcome;
 }
 
-/* Like `check`, but nothing that the call itself has left in memory can make the plan look right. */
+/*
+ * Like `check`, but nothing that the call itself has left in memory can make the plan look right. This is for GPUs: a CPU plan seldom
+ * touches much of its workspace, which is sized for the worst case at up to 10 times the input.
+ */
 static int check_poisoned(const tuned_call *call, const st_plan *plan, double *ns) {
     const st_context *context = call->context;
     st_rank_buffers checked = *call->buffers;
@@ -294,7 +299,7 @@ static void check_challenger(const tuned_call *call, double ns, st_turn *turn) {
     double other_ns = 0, stalled_ns = 0;
     int outcome = ST_CHECK_FAILED;
     if (replace(context, call->position, call->plan, call->buffers, &turn->sides[ST_CHALLENGER], &other))
-        outcome = check_poisoned(call, &other, &other_ns);
+        outcome = is_gpu ? check_poisoned(call, &other, &other_ns) : check(call, &other, call->buffers, &other_ns);
 
     /* On a GPU, the first run has compiled and poisoned. */
     const int repeats = is_gpu;

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "base/poison.h"
 #include "base/splitmix.h"
 #include "device/choice_fields.h"
 #include "engine/context_state.h"
@@ -270,6 +271,7 @@ static void a_call_that_finds_the_lock_taken_runs_the_repair(void **state) {
 /* A backend with two kernels, which runs no selection but writes one index. Its model expects the second kernel to lead. */
 static struct fake {
     int is_wrong, stalls;
+    int poisoned_outputs, poisoned_workspaces;
     int count, kernels[8]; /* of the last call's runs: 1 for the challenger */
 } fake;
 
@@ -285,6 +287,18 @@ static int32_t fake_candidates(void *self, const st_rank_request *request, const
     return 1;
 }
 
+enum { FAKE_WORKSPACE_BYTES = 4096 };
+
+static uint64_t fake_workspace(void *self, const st_plan *plan, const st_backend_services *services) {
+    (void)self, (void)plan, (void)services;
+    return FAKE_WORKSPACE_BYTES;
+}
+
+static int is_poisoned(const void *memory, size_t bytes) {
+    const unsigned char *each = memory;
+    return each[0] == ST_POISON_BYTE && memcmp(each, each + 1, bytes - 1) == 0;
+}
+
 /* The slow kernel takes 2 ms at least. Nothing below depends on how long a run takes beyond that. */
 static st_status fake_run(void *self, const st_plan *plan, const st_rank_buffers *buffers, const st_backend_services *services) {
     const int is_challenger = plan->choice.mk != ST_MK_BITONIC;
@@ -292,13 +306,16 @@ static st_status fake_run(void *self, const st_plan *plan, const st_rank_buffers
     if (!is_challenger) usleep(2000);
     if (is_challenger && fake.stalls-- > 0) usleep(200000);
     if (fake.count < 8) fake.kernels[fake.count++] = is_challenger;
+    fake.poisoned_outputs += is_poisoned(buffers->indices, sizeof(int64_t));
+    fake.poisoned_workspaces += is_poisoned(buffers->workspace, FAKE_WORKSPACE_BYTES);
     *(float *)buffers->values = 0;
     *(int64_t *)buffers->indices = is_challenger && fake.is_wrong;
     return ST_OK;
 }
 
 static st_plan start_fake(void) {
-    const st_backend backend = {sizeof backend, "fake", .estimate = fake_estimate, .candidates = fake_candidates, .run = fake_run};
+    const st_backend backend = {
+        sizeof backend, "fake", .estimate = fake_estimate, .candidates = fake_candidates, .workspace = fake_workspace, .run = fake_run};
     st_rank_request request;
     st_plan plan;
     start(bad_rule);
@@ -314,10 +331,16 @@ static st_plan start_fake(void) {
 /* Makes real calls, whose answers must be right, until one has had more than one run. Returns their number. */
 static int runs_of_next_trial(const st_plan *plan) {
     static float input[64];
+    static char workspace[2 * FAKE_WORKSPACE_BYTES];
     for (fake.count = 0; fake.count < 2; wait_for_tuner(here.learner)) {
         float value;
         int64_t index = -1;
-        const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input, .values = &value, .indices = &index};
+        const st_rank_buffers buffers = {.struct_size = sizeof buffers,
+                                         .input = input,
+                                         .values = &value,
+                                         .indices = &index,
+                                         .workspace = workspace,
+                                         .workspace_size = sizeof workspace};
         fake.count = 0;
         assert_int_equal(st_execute_rank(here.context, plan, &buffers), ST_OK);
         assert_true(index == 0 || fake.count == 1);
@@ -364,6 +387,15 @@ static void a_leader_that_disagrees_on_an_input_is_dropped_and_its_answer_replac
     assert_non_null(strstr(here.warning, "gave different results"));
 }
 
+/* Filling a workspace that is sized for the worst case would take many times the input's memory. */
+static void only_a_gpus_check_poisons_the_workspace(void **state) {
+    (void)state;
+    const st_plan plan = start_fake();
+    runs_of_next_trial(&plan);
+    assert_true(fake_challenger()->is_checked && fake.poisoned_outputs > 0);
+    assert_int_equal(fake.poisoned_workspaces, 0);
+}
+
 /* A machine that stalls by itself as well can only make this try again. */
 static void a_check_that_stalls_is_repeated(void **state) {
     (void)state;
@@ -392,6 +424,37 @@ static void a_trace_names_the_kernel_that_ran(void **state) {
     st_trace_end();
     assert_non_null(strstr(trace.kernel, "/lanes"));
     assert_int_equal(trace.rows, 8);
+}
+
+static void rows_at_any_distance_are_repaired(void **state) {
+    (void)state;
+    enum { ROWS = 8, COLS = 4096, K = 16, STRIDE = 5000 };
+    static float input[ROWS * STRIDE];
+    static int64_t indices[ROWS * K], expected[ROWS * K];
+    static const int64_t strides[] = {STRIDE, -STRIDE, 100, 0};
+    for (int i = 0; i < ROWS * STRIDE; i++) input[i] = (float)(i * 7919 % 10007);
+
+    for (size_t i = 0; i < sizeof strides / sizeof strides[0]; i++) {
+        st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = input + (strides[i] < 0 ? (ROWS - 1) * STRIDE : 0)};
+        st_rank_request request;
+        st_rank_request_init(&request, ST_TOPK, ROWS, COLS, K);
+        request.row_stride = strides[i];
+        request.outputs = ST_OUT_INDICES;
+        buffers.indices = expected;
+        assert_int_equal(st_rank(NULL, &request, &buffers), ST_OK);
+
+        start(bad_rule);
+        const st_plan plan = plan_for(&request);
+        buffers.indices = indices;
+        for (int call = 0; call < 5000 && !is_repaired(&plan); call++) {
+            assert_int_equal(st_execute_rank(here.context, &plan, &buffers), ST_OK);
+            assert_memory_equal(indices, expected, sizeof indices);
+            wait_for_tuner(here.learner);
+        }
+        assert_true(is_repaired(&plan));
+        restart();
+        assert_int_not_equal(plan_for(&request).choice.mk, ST_MK_BITONIC);
+    }
 }
 
 static void assert_blamed(const char *rules, const char *places) {
@@ -459,8 +522,10 @@ int main(void) {
         cmocka_unit_test_teardown(a_call_that_finds_the_lock_taken_runs_the_repair, tear_down),
         cmocka_unit_test_teardown(the_leader_answers_and_then_both_plans_run_in_random_order, tear_down),
         cmocka_unit_test_teardown(a_leader_that_disagrees_on_an_input_is_dropped_and_its_answer_replaced, tear_down),
+        cmocka_unit_test_teardown(only_a_gpus_check_poisons_the_workspace, tear_down),
         cmocka_unit_test_teardown(a_check_that_stalls_is_repeated, tear_down),
         cmocka_unit_test_teardown(a_trace_names_the_kernel_that_ran, tear_down),
+        cmocka_unit_test_teardown(rows_at_any_distance_are_repaired, tear_down),
         cmocka_unit_test_teardown(the_soft_rule_that_triples_a_time_is_named_once, tear_down),
         cmocka_unit_test_teardown(a_rule_that_costs_less_is_not_named, tear_down),
         cmocka_unit_test_teardown(stalled_runs_do_not_hide_the_rule, tear_down),
