@@ -298,13 +298,12 @@ def warnings_of(environment):
 @pytest.mark.parametrize("url", UNUSABLE)
 def test_an_applications_url_gives_no_warning(home, url):
     assert warnings_of(home | {"REDIS_URL": url}) == warnings_of(home | {"REDIS_URL": url, "ST_SR_MAX_LINES": "many"}) == warnings_of(home)
-    assert warnings_of(home | {"REDIS_URL": url, "ST_SELF_REWRITE": "0", "ST_KV_BROADCAST": "0"}) == warnings_of(home)
+    assert warnings_of(home | {"REDIS_URL": url, "ST_SELF_REWRITE": "1", "ST_KV_BROADCAST": "0"}) == warnings_of(home)
     assert error("rewrite", "--shared", env=home | {"REDIS_URL": url}, status=1).count("REDIS_URL") == 1
 
 
-@pytest.mark.parametrize("asking", [{"ST_KV_BROADCAST": "1"}, {"ST_KV_TTL_SEC": "60"}, {"ST_SELF_REWRITE": "1"},
-                                    {"ST_REDIS_URL": "rediss:"}])
-def test_a_program_that_asks_for_tuning_is_warned(home, asking):
+@pytest.mark.parametrize("asking", [{"ST_KV_BROADCAST": "1"}, {"ST_KV_TTL_SEC": "60"}, {"ST_REDIS_URL": "rediss:"}])
+def test_a_program_that_asks_for_sharing_is_warned(home, asking):
     environment = home | {"REDIS_URL": UNUSABLE[0]} | asking
     variable = "ST_REDIS_URL" if "ST_REDIS_URL" in asking else "REDIS_URL"
     assert f"not shared: {variable} asks for rediss:, and TLS is not supported; ST_REDIS_URL=none switches" in warnings_of(environment)

@@ -38,7 +38,7 @@ static st_context *open_context(const st_host *host) {
 static void name_server(int port) {
     char url[64];
     snprintf(url, sizeof url, "redis://127.0.0.1:%d", port);
-    setenv("REDIS_URL", url, 1);
+    setenv("ST_REDIS_URL", url, 1);
 }
 
 static st_status plan_on_gpu(st_context *context, st_plan *plan) {

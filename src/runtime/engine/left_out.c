@@ -73,7 +73,7 @@ void st_learning_open(st_context *context, const st_settings *settings) {
         host->warn(host->user, st_last_message());
     else if (is_asked)
         host->warn(host->user, "ST_SELF_REWRITE: online tuning is " ST_WITHOUT_ONLINE);
-    else if (st_sharing_variable() != NULL && st_sharing_is_explicit())
+    else if (st_sharing_is_asked())
         host->warn(host->user, "tuning results are not shared: sharing is " ST_WITHOUT_ONLINE "; " ST_SHARING_ADVICE);
 #endif
 }

@@ -99,14 +99,8 @@ void st_learning_warn(const st_context *context, const char *what, const char *w
 static st_status read_server(st_sharing *sharing) {
     st_status status = st_sharing_read_address(sharing);
     if (sharing->is_on) status = st_redis_check(&sharing->address);
-    if (status != ST_OK) sharing->is_on = sharing->publishes = 0;
+    if (status != ST_OK) sharing->is_on = 0;
     return status;
-}
-
-/* A REDIS_URL that cannot be used is the application's own, and counts as unset, unless another variable asks for tuning. */
-static int is_sharing_asked(void) {
-    st_sharing sharing = {.is_on = 0};
-    return st_sharing_variable() != NULL && (st_sharing_is_explicit() || read_server(&sharing) == ST_OK);
 }
 
 static void warn_of_server(const st_context *context) {
@@ -126,15 +120,17 @@ void st_learning_open(st_context *context, const st_settings *settings) {
                               .check_resident_winner = check_resident_winner,
                               .run_errand = st_resident_prepare};
     if (context->heuristics != ST_HEURISTICS_ALL) return;
+    const int shares = st_sharing_is_asked();
     st_status status = st_learning_asked(&setup.has_trials);
-    if (status == ST_OK && !setup.has_trials && !is_sharing_asked()) return;
+    if (status == ST_OK && !setup.has_trials && !shares) return;
     if (status == ST_OK) status = st_learning_read(&setup.rules);
     if (status == ST_OK) status = st_sharing_read(&setup.sharing);
     const char *why = status != ST_OK ? st_last_message() : setup.has_trials ? obstacle(context, settings) : NULL;
     if (why != NULL) st_learning_warn(context, "no learning", why);
     if (status != ST_OK) return;
     if (why != NULL) setup.has_trials = 0;
-    if (read_server(&setup.sharing) != ST_OK) warn_of_server(context);
+    if (shares && read_server(&setup.sharing) != ST_OK) warn_of_server(context);
+    if (!setup.sharing.is_on) setup.sharing.publishes = 0;
     if (!setup.has_trials && !setup.sharing.is_on) return;
     st_learning_resume(context, &setup);
 }

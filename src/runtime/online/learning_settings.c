@@ -53,13 +53,11 @@ const char *st_sharing_variable(void) {
     return url == NULL || strcmp(url, "none") == 0 ? NULL : name;
 }
 
-int st_sharing_is_explicit(void) {
-    static const char *const switches[] = {"ST_KV_BROADCAST", "ST_SELF_REWRITE"};
-    for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
-        int32_t is_on = 0;
-        if (st_switch_variable(switches[i], ST_SWITCH_OFF, &is_on) != ST_OK || is_on) return 1;
-    }
-    return st_variable("ST_REDIS_URL") != NULL || st_variable("ST_KV_TTL_SEC") != NULL;
+int st_sharing_is_asked(void) {
+    int32_t publishes = 0;
+    if (st_sharing_variable() == NULL) return 0;
+    if (st_variable("ST_REDIS_URL") != NULL || st_variable("ST_KV_TTL_SEC") != NULL) return 1;
+    return st_switch_variable("ST_KV_BROADCAST", ST_SWITCH_OFF, &publishes) != ST_OK || publishes;
 }
 
 st_status st_sharing_read(st_sharing *sharing) {

@@ -15,8 +15,11 @@ st_status st_learning_read(st_learning *learning);
 /* The variable that names the server: "ST_REDIS_URL", or else "REDIS_URL". NULL if neither is set, or if that one is "none". */
 const char *st_sharing_variable(void);
 
-/* Whether a variable of this library asks for tuning or sharing. REDIS_URL alone does not: it usually belongs to the application. */
-int st_sharing_is_explicit(void);
+/*
+ * Whether a context is to contact the server. REDIS_URL usually belongs to the application, so it counts only beside ST_KV_TTL_SEC, or an
+ * ST_KV_BROADCAST that is not off. If that one is invalid, st_sharing_read says so.
+ */
+int st_sharing_is_asked(void);
 
 /* Reads the sharing settings, except for the address. ST_E_ARGUMENT names the invalid variable. */
 st_status st_sharing_read(st_sharing *sharing);

@@ -51,6 +51,7 @@ static int tear_down(void **state) {
     (void)state;
     st_remove_folder(folder);
     unsetenv("REDIS_URL");
+    unsetenv("ST_REDIS_URL");
     unsetenv("ST_KV_BROADCAST");
     unsetenv("ST_KV_TTL_SEC");
     unsetenv("ST_SELF_REWRITE");
@@ -146,6 +147,7 @@ static void broken_servers_hold_up_nothing(void **state) {
 static void wrong_settings(void **state) {
     (void)state;
     setenv("REDIS_URL", "redis://:secret@here:port", 1);
+    setenv("ST_KV_BROADCAST", "1", 1);
     setenv("ST_SELF_REWRITE", "1", 1);
     st_context *context = open_context();
     assert_non_null(context->learner); /* trials go on */
@@ -217,7 +219,22 @@ static st_choice tell_of_a_better_one(int port) {
 static void set_url(int port) {
     char url[64];
     snprintf(url, sizeof url, "redis://127.0.0.1:%d", port);
-    setenv("REDIS_URL", url, 1);
+    setenv("ST_REDIS_URL", url, 1);
+}
+
+static void an_applications_server_is_left_alone(void **state) {
+    (void)state;
+    setenv("REDIS_URL", "redis://:secret@127.0.0.1:1", 1);
+    setenv("ST_KV_BROADCAST", "0", 1);
+    st_context *context = open_context();
+    assert_null(context->learner);
+    st_context_destroy(context);
+
+    setenv("ST_SELF_REWRITE", "1", 1);
+    context = open_context();
+    assert_null(context->learner->unison);
+    st_context_destroy(context);
+    assert_int_equal(warning_count, 0);
 }
 
 static void what_others_found_is_heard(void **state) {
@@ -425,7 +442,7 @@ static void explanations_name_the_plan_that_runs(void **state) {
     st_context_destroy(context);
     set_url(server.port);
     compare_with_explanation(ST_SOURCE_FALLBACK, plain.choice.tile, 0);
-    unsetenv("REDIS_URL");
+    unsetenv("ST_REDIS_URL");
     const st_choice better = tell_of_a_better_one(server.port);
     set_url(server.port);
     compare_with_explanation(ST_SOURCE_SOFTLOGIC, better.tile, 1);
@@ -558,6 +575,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(broken_servers_hold_up_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(wrong_settings, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_applications_server_is_left_alone, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_others_found_is_heard, set_up, tear_down),
         cmocka_unit_test_setup_teardown(calls_are_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(each_form_has_its_own_tally, set_up, tear_down),
