@@ -57,6 +57,8 @@ static const char *where_text(const st_learned_for *where, char text[256]) {
     const size_t used = strlen(text);
     snprintf(text + used, 256 - used, ", %d thread%s%s%s", (int)where->threads, where->threads == 1 ? "" : "s",
              strstr(where->device, " unsorted") ? ", unsorted" : "", strstr(where->device, " lengths") ? ", with lengths" : "");
+    const char *mark = strstr(where->device, " SPIRAL_HEUR ");
+    if (mark != NULL) snprintf(text + strlen(text), 256 - strlen(text), ", beside%.21s", mark);
     return text;
 }
 
@@ -319,7 +321,8 @@ int st_cli_rewrite(int argc, char **argv) {
                  "A trial times two plans on the input of one call. The faster plan is adopted once the difference is\n"
                  "statistically significant, unless it is too slow on other kinds of data.\n"
                  "LOG is another machine's observations.ndjson; the default is the local log.\n",
-        .notes = "The files are in $SPIRALTORCH_HOME, or in ~/.spiraltorch.\n"
+        .notes = "A rule that was learned beside programs in SPIRAL_HEUR_* has a mark, and applies only with the same programs.\n"
+                 "The files are in $SPIRALTORCH_HOME, or in ~/.spiraltorch.\n"
                  "docs/tuning/online-autotuning.md lists the environment variables.\n",
         .examples = "  ST_SELF_REWRITE=1 ./my_program\n"
                     "  spiraltorch rewrite                    # show the learned rules\n"

@@ -285,7 +285,8 @@ def test_sources_that_are_not_heard_are_named(state):
     rules = state / "heur.kdsl"
     rules.write_text("kl: 7\n", encoding="utf-8")
     assert plan()["notes"] == []
-    assert plan(SPIRAL_HEUR_MIDK="kl: 5")["notes"] == [f"{rules} is not read, as SPIRAL_HEUR_MIDK is set"]
+    (note,) = plan(SPIRAL_HEUR_MIDK="kl: 5")["notes"]
+    assert note.startswith("SPIRAL_HEUR_MIDK is set, so only the learned rules with the mark") and note.endswith(f"apply from {rules}")
     rules.write_text('soft(kl, 7, 1, 1)\n\nsoft(kl, 7, 1, device("cuda NVIDIA"))\nkl: sel(device("hip"), 1, 2)\n', encoding="utf-8")
     here = run("plan", "--identity", "--device", "cpu", check=0).out.strip()
     assert here.startswith("cpu ")

@@ -41,6 +41,33 @@ def test_trials_of_unsorted_calls_give_a_rule_for_them_alone(tmp_path, home):
     assert "1 thread, unsorted\n" in run("rewrite", env=home, check=0).out
 
 
+def test_rules_beside_a_variable_are_listed_and_undone(tmp_path, home):
+    beside = home | {"SPIRAL_HEUR_K": "soft(mk, bitonic, 8, 1)"}
+    mark = "SPIRAL_HEUR 9e96e7fe"  # stored rules have it, so it must never change
+    assert mark in answer(*PLAN, env=beside)["notes"][0]
+    keys = (device_key(home), f"{device_key(home)} {mark}")
+    (tmp_path / "observations.ndjson").write_text("".join(pair(key, 900000, 300000 + i) for key in keys for i in range(12)))
+
+    def families():
+        return [answer(*PLAN, env=environment)["choice"]["mk"] for environment in (home, beside)]
+
+    unmarked, marked = answer("rewrite", "--apply", env=beside)["trials"]
+    assert marked["written"] and not unmarked["written"] and "other programs in SPIRAL_HEUR_*" in unmarked["why"]
+    assert families() == [0, 2]
+    assert [trials["written"] for trials in answer("rewrite", "--apply", env=home)["trials"]] == [True, False]
+    assert families() == [2, 2]
+
+    for environment in (home, beside):
+        listed = answer("rewrite", env=environment)
+        assert [(rule["line"], rule["device"]) for rule in listed["rules"]] == [(2, keys[1]), (3, keys[0])]
+        assert all(trials["adopted"] for trials in listed["trials"])
+    assert f"1 thread, beside {mark}\n" in run("rewrite", env=home, check=0).out
+    run("rewrite", "--undo", 2, env=home, check=0)
+    assert families() == [2, 0]
+    run("rewrite", "--undo", 3, env=beside, check=0)
+    assert families() == [0, 0]
+
+
 def test_a_log_becomes_rules_that_plans_follow(tmp_path, home):
     key = device_key(home)
     log = tmp_path / "other.ndjson"

@@ -80,11 +80,9 @@ static st_sources sources_of(void *user, int32_t position) { return st_own_sourc
 
 /* Returns the reason why the planner would ignore a learned rule in heur.kdsl, or NULL if it would apply the rule. */
 static const char *obstacle(const st_context *context, const st_settings *settings) {
-    if (settings->rules_all != NULL || settings->rules_over_all != NULL || settings->rules_midk != NULL || settings->rules_bottomk != NULL)
-        return "SPIRAL_HEUR_* has rules, so heur.kdsl is not read";
     if (!settings->soft_rules) return "SPIRAL_HEUR_SOFT switches soft rules off";
     if (settings->soft_mode != ST_SOFT_SUM) return "SPIRAL_HEUR_MODE is not sum";
-    if (context->rules.refused > 0) return "heur.kdsl is ignored";
+    if (context->rules.is_file_ignored) return "heur.kdsl is ignored";
     return NULL;
 }
 

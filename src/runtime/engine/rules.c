@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/fail.h"
+#include "base/hash64.h"
 #include "base/memory.h"
 #include "io/state_folder.h"
 #include "plan/consensus.h"
@@ -35,7 +36,6 @@ static void tell(const st_host *host, st_rules *rules, const char *format, ...) 
 /* What a program's failure leaves behind: it is told, and kept for explanations. ST_E_MEMORY stays an error. */
 static st_status go_on_without(const st_host *host, st_status status, st_rules *rules) {
     if (status == ST_OK || status == ST_E_MEMORY) return status;
-    rules->refused++;
     tell(host, rules, "rules ignored: %.490s", st_last_message());
     return ST_OK;
 }
@@ -59,17 +59,28 @@ static st_status read_state_file(const st_host *host, st_rules *rules) {
     /* One byte more than a program may have: it is then refused as too long. */
     st_status status = st_state_read(host, "heur.kdsl", ST_SPIRALK_BYTES + 1, path, &text, &size, &count);
     if (status == ST_E_STATE) return ST_OK; /* nowhere for one to be */
-    if (status == ST_OK && text != NULL) status = st_rule_book_add_file(host, &rules->book, path, ST_EVERY_KIND, text, count);
+    if (status == ST_OK && text != NULL)
+        status = rules->book.programs_hash != 0 ? st_rule_book_add_learned(host, &rules->book, path, text, count)
+                                                : st_rule_book_add_file(host, &rules->book, path, ST_EVERY_KIND, text, count);
     st_release(host, text, size);
+    rules->is_file_ignored = status != ST_OK;
     return status;
 }
 
-/* A program in the environment switches the file off, which who wrote the file may not know. */
+/* Adds the program of variable number `place` to a hash, which is then not 0. Stored rules have it, so it must never change. */
+static uint32_t hash_program(uint32_t hash, size_t place, const char *text) {
+    const uint32_t next = (uint32_t)st_hash64_of(text, strlen(text), (uint64_t)hash << 32 | place);
+    return next != 0 ? next : 1;
+}
+
+/* A program in the environment switches most of the file off, which its author may not know. */
 static void note_passed_over(const char *variable, st_rules *rules) {
     char path[ST_STATE_PATH_BYTES], shown[ST_SHOWN_PATH_BYTES];
     if (st_state_path("heur.kdsl", path) != ST_OK || access(path, F_OK) != 0) return;
     st_show_path(shown, path);
-    snprintf(rules->passed_over, sizeof rules->passed_over, "%s is not read, as %s is set", shown, variable);
+    snprintf(rules->passed_over, sizeof rules->passed_over,
+             "%s is set, so only the learned rules with the mark \"SPIRAL_HEUR %08x\" apply from %s", variable,
+             (unsigned)rules->book.programs_hash, shown);
 }
 
 /* Variables that look like ours and are none, as SPIRAL_HEUR_TOPK would be, which nobody reads. */
@@ -134,10 +145,11 @@ st_status st_rules_load(const st_host *host, const st_settings *settings, st_rul
     for (size_t i = 0; status == ST_OK && i < sizeof programs / sizeof programs[0]; i++) {
         if (programs[i].text == NULL) continue;
         if (named == NULL) named = programs[i].name;
+        rules->book.programs_hash = hash_program(rules->book.programs_hash, i, programs[i].text);
         status = st_rule_book_add(host, &rules->book, programs[i].name, programs[i].kinds, programs[i].text, strlen(programs[i].text));
         status = go_on_without(host, status, rules);
     }
-    if (status == ST_OK && named == NULL) status = go_on_without(host, read_state_file(host, rules), rules);
+    if (status == ST_OK) status = go_on_without(host, read_state_file(host, rules), rules);
     if (named != NULL) note_passed_over(named, rules);
     if (status == ST_OK) tell_doubts(host, rules);
     if (status == ST_OK && settings->odd_soft != NULL)

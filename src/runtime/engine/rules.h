@@ -12,15 +12,16 @@ enum { ST_RULE_NOTES = ST_NOTES };
 /* A context's rules, what was wrong with those that it goes without, and what is doubtful in the others. */
 typedef struct st_rules {
     st_rule_book book;
-    int32_t refused; /* programs */
+    int32_t is_file_ignored; /* heur.kdsl cannot be read, or does not compile */
     int32_t note_count;
     char notes[ST_RULE_NOTES][ST_NOTE_BYTES];
-    char passed_over[ST_NOTE_BYTES]; /* why heur.kdsl, which is there, was not read; "" where it was, or is not there */
+    char passed_over[ST_NOTE_BYTES]; /* why only some learned rules of heur.kdsl apply; "" if all rules do, or it is not there */
 } st_rules;
 
 /*
- * Compiles the programs that the settings name; where they name none, heur.kdsl in the state folder, if it is there. One that
- * cannot be read or is refused is left out, and the host is told so once, as it is of what is doubtful. ST_E_MEMORY; rules are then empty.
+ * Compiles the programs that the settings name, and heur.kdsl in the state folder, if it is there. Beside such programs, only its learned
+ * rules are read. A program that cannot be read or is refused is left out, and the host is told so once, as it is of what is doubtful.
+ * ST_E_MEMORY; rules are then empty.
  */
 st_status st_rules_load(const st_host *host, const st_settings *settings, st_rules *rules);
 

@@ -133,10 +133,15 @@ static const st_registered *device_of(const st_context *context, const st_arm *a
         const st_registered *device = &context->registry.items[*position];
         char key[ST_BUCKET_DEVICE_BYTES];
         if (!device->info.available) continue;
-        st_own_device_key(device, st_form_in(arm->bucket.device), key);
+        st_own_device_key(device, st_programs_in(arm->bucket.device), st_form_in(arm->bucket.device), key);
         if (strcmp(key, arm->bucket.device) == 0) return device;
     }
     return NULL;
+}
+
+/* Only then can the context weigh a rule for the arm against the rules that it will meet. */
+static int has_programs_of(const st_context *context, const st_arm *arm) {
+    return st_programs_in(arm->bucket.device) == context->rules.book.programs_hash;
 }
 
 static st_sources sources_for(const st_context *context, const st_arm *arm, int32_t position) {
@@ -165,6 +170,10 @@ static st_status conclude(const replay *all, const st_arm *arm, int apply, char 
         snprintf(why, ST_MESSAGE_BYTES, "its device is not present, or its kernels have changed");
         return ST_OK;
     }
+    if (!has_programs_of(all->context, arm)) {
+        snprintf(why, ST_MESSAGE_BYTES, "it was measured with other programs in SPIRAL_HEUR_*; set the variables as they were then");
+        return ST_OK;
+    }
     st_learned_line line = {.bucket = arm->bucket, .learned = now, .pairs = arm->reported.pairs, .gain = trials->gain, .bet = trials->bet};
     const st_sources sources = sources_for(all->context, arm, position);
     const st_rule_scope scope = {arm->requests, arm->request_count, arm->request_count};
@@ -191,7 +200,8 @@ static st_status check_adoption(const replay *all, const st_arm *arm, int32_t *a
     st_status status = st_rule_file_list(&all->host, find_active_rule, &search);
     if (status != ST_OK || device == NULL || !search.found) return status;
     if (!st_learned_matches(&search.rule, &arm->challenger)) return ST_OK;
-    /* A rule names only some fields, so it also matches variations of its plan. The planner tells them apart. */
+    *adopted = !has_programs_of(all->context, arm);
+    /* A rule names only some fields, so it also matches variations of its plan. The planner tells them apart, if it has its programs. */
     st_sources sources = sources_for(all->context, arm, position);
     sources.learned_from = ST_LEARNED_GIVEN;
     sources.learned = &search.rule;

@@ -18,7 +18,7 @@ static st_learned_for where_of(const st_context *context, const st_tally *tally)
                         .rows = tally->rows,
                         .cols = tally->cols,
                         .kept = tally->kept};
-    st_own_device_key(&context->registry.items[tally->position], tally->kind, bucket.device);
+    st_own_device_key(&context->registry.items[tally->position], 0, tally->kind, bucket.device);
     return st_learned_for_of(&bucket);
 }
 

@@ -37,7 +37,7 @@ void st_thread_warn_once(st_tuner_thread *self, const char *what) {
 
 st_bucket st_thread_bucket(const st_tuner_thread *self, const st_contest *contest) {
     st_bucket bucket = st_bucket_of(&contest->plan.request, "", 0);
-    st_own_device_key(st_thread_device(self, contest->key.position), contest->key.form, bucket.device);
+    st_learner_device_key(self->learner, contest->key.position, contest->key.form, bucket.device);
     return bucket;
 }
 
@@ -83,7 +83,7 @@ static void read_log(st_tuner_thread *self) {
 static void write_log(st_tuner_thread *self, st_observation *pairs, int32_t count) {
     size_t used = 0;
     for (st_observation *pair = pairs; pair < pairs + count; pair++) {
-        st_own_device_key(st_thread_device(self, pair->position), pair->form, pair->device);
+        st_learner_device_key(self->learner, pair->position, pair->form, pair->device);
         (void)st_arms_add(&self->arms, pair, NULL);
         used += st_observation_write(pair, self->lines + used);
     }

@@ -53,6 +53,12 @@ struct st_learner {
     st_tally tallies[ST_TALLIES]; /* runs and pairs since the last sync */
 };
 
+/* The device of the learner's rules and logged pairs. */
+static inline void st_learner_device_key(const st_learner *learner, int32_t position, int32_t form, char key[ST_BUCKET_DEVICE_BYTES]) {
+    const st_learner_setup *setup = &learner->setup;
+    st_own_device_key(&setup->registry->items[position], setup->sources(setup->user, position).rules->programs_hash, form, key);
+}
+
 /* The learner's thread. */
 void st_learner_main(void *learner);
 

@@ -96,7 +96,7 @@ static int has_evidence(const st_learner *learner, const st_arms *arms, const st
     st_bucket bucket;
     memset(&bucket, 0, sizeof bucket);
     memcpy(&bucket, &hint->kind, 6 * sizeof(int32_t));
-    st_own_device_key(&learner->setup.registry->items[hint->position], hint->kind, bucket.device);
+    st_learner_device_key(learner, hint->position, hint->kind, bucket.device);
     bucket.kind &= ~ST_FORM_FLAGS;
     return st_arms_next(arms, &bucket, NULL) != NULL;
 }

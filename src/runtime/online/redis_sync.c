@@ -78,7 +78,7 @@ void st_redis_sync_subscribe(st_redis_sync *unison, const st_registry *registry,
         const st_registered *device = &registry->items[unison->device_count];
         char name[ST_BUCKET_DEVICE_BYTES];
         if (!device->info.available || device->info.caps.backend == ST_BACKEND_CALLER) continue;
-        st_own_device_key(device, 0, name);
+        st_own_device_key(device, 0, 0, name); /* timings are pooled, whatever the machines' rules */
         snprintf(unison->keys[unison->device_count], KEY_BYTES, "spiraltorch:1:%s", name);
         unison->due_ns = 0;
     }

@@ -8,15 +8,21 @@
 
 st_status st_scene_prepare(struct scene *scene, st_decision *decision) {
     st_spiralk_facts facts = {.struct_size = sizeof facts};
-    char key[256];
+    char key[256], learned_key[256];
+    const int32_t form = st_form_of(scene->request, scene->sources->has_lengths);
     st_status status = st_device_key(scene->device, scene->caps, scene->sources->identity, key);
-    if (status == ST_OK) st_append_form(key, sizeof key, st_form_of(scene->request, scene->sources->has_lengths));
-    if (status == ST_OK) status = st_spiralk_facts_of(scene->request, scene->caps, key, &facts);
+    if (status != ST_OK) return status;
+    memcpy(learned_key, key, sizeof key);
+    st_append_programs(learned_key, scene->sources->rules->programs_hash);
+    st_append_form(learned_key, sizeof learned_key, form);
+    st_append_form(key, sizeof key, form);
+    status = st_spiralk_facts_of(scene->request, scene->caps, key, &facts);
     if (status != ST_OK) return status;
     int32_t first = scene->text_count;
     for (int32_t i = scene->text_count - 1; i >= 0; i--) {
         const st_rule_text *text = scene->texts[i];
         const size_t bytes = st_prepare_bytes(text->program);
+        facts.device = text == scene->learned ? learned_key : key;
         if (st_prepare(text->program, &facts, scene->rest, scene->rest_bytes, &scene->work, &scene->prepared[first - 1]) == ST_OK)
             scene->texts[--first] = text;
         else

@@ -32,10 +32,11 @@ void st_note(st_decision *decision, const char *format, ...) {
     va_end(arguments);
 }
 
-void st_own_device_key(const st_registered *device, int32_t form, char key[ST_BUCKET_DEVICE_BYTES]) {
+void st_own_device_key(const st_registered *device, uint32_t programs_hash, int32_t form, char key[ST_BUCKET_DEVICE_BYTES]) {
     char identity[256] = "";
     (void)st_spiralk_identity(&device->info, identity); /* which refuses no registered device */
     st_learned_device(identity, device->backend.kernel_hash(device->backend.self), key);
+    st_append_programs(key, programs_hash);
     st_append_form(key, ST_BUCKET_DEVICE_BYTES, form);
 }
 

@@ -71,8 +71,8 @@ typedef struct st_decision {
  */
 st_status st_device_key(const st_registered *device, const st_device_caps *caps, const char *identity, char key[256]);
 
-/* The key of the device itself, for calls of a form (call_form.h). */
-void st_own_device_key(const st_registered *device, int32_t form, char key[ST_BUCKET_DEVICE_BYTES]);
+/* The key of the device itself, for calls of a form (call_form.h) beside the variables' programs with this hash, or 0 (learned_line.h). */
+void st_own_device_key(const st_registered *device, uint32_t programs_hash, int32_t form, char key[ST_BUCKET_DEVICE_BYTES]);
 
 /* "SPIRAL_HEUR_K:1 makes this plan 13.2 times as slow as expected of the fallback"; "" where nothing does. */
 void st_slowed_text(const st_decision *decision, char text[ST_NOTE_BYTES]);

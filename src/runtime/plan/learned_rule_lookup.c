@@ -56,6 +56,7 @@ st_status st_hear_learned(const st_registered *device, const st_device_caps *cap
     const int skips_own = sources->learned_from == ST_LEARNED_NONE;
     for (int has_lengths = sources->has_lengths - skips_own; has_lengths >= 0 && program == NULL; has_lengths--) {
         st_status status = st_device_key(device, caps, sources->identity, key);
+        if (status == ST_OK) st_append_programs(key, book->programs_hash);
         if (status == ST_OK) st_append_form(key, sizeof key, st_form_of(resolved, has_lengths));
         if (status == ST_OK) status = st_learned_index_program(&book->learned, place, key, &program, &number);
         if (status != ST_OK) return status;

@@ -55,9 +55,13 @@ static int is_remark(const char *text, size_t bytes) {
     return 1;
 }
 
-st_status st_rule_book_add_file(const st_host *host, st_rule_book *book, const char *name, uint32_t kinds, char *text, size_t bytes) {
-    st_status status = st_learned_index_take(host, text, bytes, &book->learned);
+st_status st_rule_book_add_learned(const st_host *host, st_rule_book *book, const char *name, char *text, size_t bytes) {
     st_show_path(book->learned_name, name);
+    return st_learned_index_take(host, text, bytes, &book->learned);
+}
+
+st_status st_rule_book_add_file(const st_host *host, st_rule_book *book, const char *name, uint32_t kinds, char *text, size_t bytes) {
+    st_status status = st_rule_book_add_learned(host, book, name, text, bytes);
     /* What is left beside learned lines need not be a program. */
     if (status == ST_OK && !(book->learned.count > 0 && is_remark(text, bytes))) status = st_rule_book_add(host, book, name, kinds, text, bytes);
     if (status != ST_OK) st_learned_index_clear(&book->learned);

@@ -30,6 +30,7 @@ typedef struct st_rule_book {
     int32_t names_lengths;             /* 1: some program's device("...") may hold only for calls with lengths */
     char learned_name[ST_SHOWN_PATH_BYTES]; /* the file that has them */
     st_learned_index learned;
+    uint32_t programs_hash;            /* of the programs in SPIRAL_HEUR_*, or 0; learned lines must have this mark (learned_line.h) */
     st_rule_memory *memory;            /* for evaluating them; NULL: every plan allocates its own */
 } st_rule_book;
 
@@ -41,6 +42,9 @@ st_status st_rule_book_add(const st_host *host, st_rule_book *book, const char *
 
 /* The same for a file that may have learned lines, which are kept apart. `text` is changed. */
 st_status st_rule_book_add_file(const st_host *host, st_rule_book *book, const char *name, uint32_t kinds, char *text, size_t bytes);
+
+/* Takes only the learned lines of a file. ST_E_MEMORY. */
+st_status st_rule_book_add_learned(const st_host *host, st_rule_book *book, const char *name, char *text, size_t bytes);
 
 /* Frees the programs and the memory, and leaves the book empty. */
 void st_rule_book_clear(st_rule_book *book);

@@ -5,11 +5,13 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/min_max.h"
 #include "device/choice_fields.h"
+#include "rank/call_form.h"
 #include "rank/request.h"
 #include "spiraltorch/number.h"
 
@@ -19,6 +21,24 @@ void st_learned_device(const char *identity, uint64_t kernel_hash, char device[S
     snprintf(device, ST_BUCKET_DEVICE_BYTES, "%.238s %016" PRIx64, identity, kernel_hash);
     for (char *at = device; *at != '\0'; at++)
         if (*at == '"' || (unsigned char)*at < ' ') *at = '\'';
+}
+
+static const char programs_mark[] = " SPIRAL_HEUR ";
+
+void st_append_programs(char device[ST_BUCKET_DEVICE_BYTES], uint32_t programs_hash) {
+    enum { KERNEL_HASH_BYTES = 17, MARK_BYTES = sizeof programs_mark + 8 }; /* with the space, and with the NUL */
+    if (programs_hash == 0) return;
+    const size_t length = strlen(device);
+    const size_t kept = st_min(length, ST_BUCKET_DEVICE_BYTES - MARK_BYTES - strlen(st_form_suffix(ST_FORM_FLAGS)));
+
+    /* A long key loses the end of its identity, and keeps the kernel hash. */
+    if (kept < length) memmove(device + kept - KERNEL_HASH_BYTES, device + length - KERNEL_HASH_BYTES, KERNEL_HASH_BYTES);
+    snprintf(device + kept, MARK_BYTES, "%s%08" PRIx32, programs_mark, programs_hash);
+}
+
+uint32_t st_programs_in(const char *device) {
+    const char *mark = strstr(device, programs_mark);
+    return mark == NULL ? 0 : (uint32_t)strtoul(mark + strlen(programs_mark), NULL, 16);
 }
 
 st_bucket st_bucket_of(const st_rank_request *resolved, const char *identity, uint64_t kernel_hash) {

@@ -6,6 +6,9 @@
  * The rule favors the winning plan for the bucket in which it won. The statement sets the first field, and the condition names the others.
  * FFT rules have no band for k.
  *
+ * A rule outweighs the rules that it was learned against. One that was learned beside programs in SPIRAL_HEUR_* therefore applies only with
+ * those. Its device is marked with their hash, as in device("cpu ... SPIRAL_HEUR 1a2b3c4d"), and so is that of its pairs in the log.
+ *
  * When a user undoes a rule, it is commented out with the prefix "# undone TIME ". It is not learned again until that expires.
  */
 #ifndef ST_SPIRALK_LEARNED_LINE_H
@@ -47,6 +50,12 @@ int32_t st_octave(int64_t size);
  * so double quotes become single quotes.
  */
 void st_learned_device(const char *identity, uint64_t kernel_hash, char device[ST_BUCKET_DEVICE_BYTES]);
+
+/* Appends the mark of the variables' programs to a device key that has no form yet. A hash of 0 stands for no programs, and has no mark. */
+void st_append_programs(char device[ST_BUCKET_DEVICE_BYTES], uint32_t programs_hash);
+
+/* Returns the hash in a device key's mark, or 0 if it has none. */
+uint32_t st_programs_in(const char *device);
 
 /* Returns the bucket of a resolved request on a device. `identity` and `kernel_hash` identify the device, as for st_learned_device. */
 st_bucket st_bucket_of(const st_rank_request *resolved, const char *identity, uint64_t kernel_hash);

@@ -266,6 +266,62 @@ static void a_call_that_finds_the_lock_taken_runs_the_repair(void **state) {
     }
 }
 
+/* ---- beside SPIRAL_HEUR_* ---- */
+
+static int32_t family_with(const char *variable, const char *program) {
+    unsetenv("SPIRAL_HEUR_K");
+    unsetenv("SPIRAL_HEUR_K_LAB");
+    if (variable != NULL) setenv(variable, program, 1);
+    restart();
+    return plan_of(8, 4096, 16).choice.mk;
+}
+
+static void repair_one_bucket(void) {
+    const st_plan plan = plan_of(8, 4096, 16);
+    repair(&plan);
+}
+
+static void a_rule_applies_only_with_the_programs_that_it_was_learned_beside(void **state) {
+    (void)state;
+    static const char weaker[] = "soft(mk, bitonic, 7, 1)";
+    start(weaker);
+    assert_int_equal(family_with("SPIRAL_HEUR_K", bad_rule), ST_MK_BITONIC);
+    repair_one_bucket();
+    assert_non_null(strstr(here.warning, "slow rule: SPIRAL_HEUR_K:1"));
+    assert_int_equal(family_with("SPIRAL_HEUR_K", bad_rule), ST_MK_WARP);
+    assert_int_equal(family_with("SPIRAL_HEUR_K", weaker), ST_MK_BITONIC);
+    assert_int_equal(family_with("SPIRAL_HEUR_K_LAB", bad_rule), ST_MK_BITONIC);
+    assert_int_equal(family_with(NULL, NULL), ST_MK_BITONIC);
+
+    /* The file's own rule gets a repair of its own, and both stay. */
+    repair_one_bucket();
+    assert_int_equal(family_with("SPIRAL_HEUR_K", weaker), ST_MK_BITONIC);
+    assert_int_equal(family_with("SPIRAL_HEUR_K", bad_rule), ST_MK_WARP);
+    assert_int_equal(family_with(NULL, NULL), ST_MK_WARP);
+}
+
+static void a_hard_statement_of_a_variable_outlasts_a_repair(void **state) {
+    (void)state;
+    static const char program[] = "kl: 3; soft(mk, bitonic, 8, 1)";
+    start("mk: radix\n");
+    assert_int_equal(family_with("SPIRAL_HEUR_K", program), ST_MK_BITONIC);
+    repair_one_bucket();
+    assert_int_equal(family_with("SPIRAL_HEUR_K", program), ST_MK_WARP);
+    assert_int_equal(plan_of(8, 4096, 16).choice.kl, 3);
+    assert_int_equal(family_with(NULL, NULL), ST_MK_RADIX);
+}
+
+static void a_long_device_key_keeps_its_kernel_hash_mark_and_form(void **state) {
+    (void)state;
+    char identity[256] = "", key[ST_BUCKET_DEVICE_BYTES];
+    memset(identity, 'x', sizeof identity - 1);
+    st_learned_device(identity, 0x1234, key);
+    st_append_programs(key, 0xabc);
+    st_append_form(key, sizeof key, ST_FORM_FLAGS);
+    assert_non_null(strstr(key, "x 0000000000001234 SPIRAL_HEUR 00000abc unsorted lengths"));
+    assert_int_equal(st_programs_in(key), 0xabc);
+}
+
 /* ---- the engine's pairs ---- */
 
 /* A backend with two kernels, which runs no selection but writes one index. Its model expects the second kernel to lead. */
@@ -520,6 +576,9 @@ int main(void) {
         cmocka_unit_test_teardown(a_far_slower_plan_never_runs_again, tear_down),
         cmocka_unit_test_teardown(the_fast_part_of_a_bucket_does_not_withdraw_its_repair, tear_down),
         cmocka_unit_test_teardown(a_call_that_finds_the_lock_taken_runs_the_repair, tear_down),
+        cmocka_unit_test_teardown(a_rule_applies_only_with_the_programs_that_it_was_learned_beside, tear_down),
+        cmocka_unit_test_teardown(a_hard_statement_of_a_variable_outlasts_a_repair, tear_down),
+        cmocka_unit_test_teardown(a_long_device_key_keeps_its_kernel_hash_mark_and_form, tear_down),
         cmocka_unit_test_teardown(the_leader_answers_and_then_both_plans_run_in_random_order, tear_down),
         cmocka_unit_test_teardown(a_leader_that_disagrees_on_an_input_is_dropped_and_its_answer_replaced, tear_down),
         cmocka_unit_test_teardown(only_a_gpus_check_poisons_the_workspace, tear_down),
