@@ -175,7 +175,7 @@ static void append_expression(char *text, int depth) {
                                         "sel(@, @, @)", "clamp(@, @, @)", "band(@, @, @)", "(@ <= @)", "(@ > @)"};
     const char *form = depth == 0 ? leaves[below(sizeof leaves / sizeof *leaves)] : forms[below(sizeof forms / sizeof *forms)];
     for (; *form != '\0'; form++) {
-        if (*form == '@')
+        if (*form == '@' && depth > 0)
             append_expression(text, (int)below(depth));
         else
             append(text, form, 1);
