@@ -106,7 +106,8 @@ def test_workers_also_get_the_semantics_that_the_program_chose(tmp_path):
 import multiprocessing, numpy, spiraltorch
 
 def describe():
-    return "_spiraltorch_outcome" in numpy.median.__wrapped__.__code__.co_varnames, isinstance(spiraltorch.fft.fftfreq(2), spiraltorch.Tensor)
+    gives_tensors = isinstance(spiraltorch.fft.fftfreq(2), spiraltorch.Tensor)
+    return "_spiraltorch_outcome" in numpy.median.__wrapped__.__code__.co_varnames, gives_tensors
 
 if __name__ == "__main__":
     spiraltorch.use_torch_semantics()

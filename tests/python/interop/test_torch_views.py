@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Checkpoints that PyTorch writes with views and whole modules load, with and without as_torch()."""
+"""Checkpoints that PyTorch writes with views and whole modules load."""
 import io
 import json
 import pathlib
@@ -10,7 +10,6 @@ import numpy
 import pytest
 
 import spiraltorch as st
-from spiraltorch._io import expansion
 
 pytestmark = pytest.mark.torch
 torch = pytest.importorskip("torch")
@@ -49,23 +48,8 @@ def test_views_load_without_being_expanded(format, tmp_path):
     torch.save(saved, tmp_path / "x.pt", **FORMATS[format])
     loaded = st.load(tmp_path / "x.pt", weights_only=True)
     assert summary(loaded) == summary(saved) and sum(x.untyped_storage().nbytes() for x in loaded.values()) < 1e6
-    loaded["small"][0, 0] = 5  # a small view is an independent copy
-    assert loaded["small"].tolist() == [[5, 1], [0, 1], [0, 1]]
+    assert loaded["small"].stride() == saved["small"].stride()
     assert st.load(tmp_path / "x.pt", "meta")["scalar"].shape == (HUGE, HUGE)
-
-
-@pytest.mark.parametrize("format", FORMATS)
-@pytest.mark.parametrize("allowed", [[], [range]], ids=["plain", "safe globals"])
-def test_views_are_copies_if_all_fit_in_the_limit(format, allowed, monkeypatch):
-    monkeypatch.setattr(expansion, "ALLOWANCE", 0)
-    row = torch.arange(1000.0)
-    torch.save([row, torch.nn.Parameter(row.expand(60, -1)), row.expand(60, -1), row.unfold(0, 20, 1)], file := io.BytesIO(),
-               **FORMATS[format])
-    with st.serialization.safe_globals(allowed):
-        whole, parameter, tied, windows = st.load(io.BytesIO(file.getvalue()))
-    assert isinstance(parameter, st.nn.Parameter) and parameter.requires_grad and parameter.is_contiguous() and not tied.requires_grad
-    tied[0, 1] = -1
-    assert parameter[:2, 1].tolist() == [-1, 1] and whole.tolist() == row.tolist() and windows.tolist() == row.unfold(0, 20, 1).tolist()
 
 
 def test_many_slices_of_one_storage(tmp_path):

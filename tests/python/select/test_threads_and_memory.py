@@ -351,7 +351,7 @@ def test_tensors_of_many_threads_take_turns():
     def trained(rounds=6):
         layer = st.nn.Linear(600, 100)
         for tensor, value in zip(layer.parameters(), (0.01, 0), strict=True):
-            tensor.copy_(numpy.full(tensor.shape, value, "float32"))
+            tensor.data.copy_(numpy.full(tensor.shape, value, "float32"))
         optimiser = st.optim.Adam(layer.parameters())
         for _ in range(rounds):
             loss = st.nn.functional.mse_loss(layer(st.tensor(x)), st.tensor(y))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""What save writes, load returns with equal keys and values, if need be as a trusted file; anything else is rejected before a byte is written."""
+"""What save writes, load returns with equal keys and values; what it cannot store is rejected before a byte is written."""
 import collections
 import enum
 import io
@@ -118,7 +118,8 @@ def test_random_objects(seed, tmp_path):
             try:
                 st.save(saved, file, format=format)
             except ValueError as error:
-                assert "keys and set elements cannot have" in str(error) and (not file.exists() if format is None else file.getvalue() == b"")
+                assert "keys and set elements cannot have" in str(error)
+                assert not file.exists() if format is None else file.getvalue() == b""
                 continue
             assert type(st.load(file if format is None else io.BytesIO(file.getvalue()), weights_only=False)) is type(saved)
             continue
