@@ -27,7 +27,7 @@ class _Slot(typing.NamedTuple):
 
     owner: Module
     attribute: str
-    original: Tensor | None
+    original: typing.Any  # a dense or sparse tensor, or None
     is_plain: bool  # whether it is an ordinary attribute, and neither a parameter nor a buffer
 
     def store(self, tensor: Tensor | None) -> None:

@@ -151,7 +151,7 @@ def test_whole_modules_load_on_request(tmp_path):
 
 def test_other_classes_are_refused_by_name(tmp_path):
     for saved, name in [(torch.nn.Linear(2, 2), "torch.nn.modules.linear.Linear"), ({"args": argparse.Namespace()}, "argparse.Namespace"),
-                        (torch.eye(2).to_sparse(), "_rebuild_sparse_tensor")]:
+                        (torch.empty(2, device="meta"), "_rebuild_meta_tensor")]:
         torch.save(saved, tmp_path / "x.pt")
         with pytest.raises(ValueError, match=f"x.pt: .*{name}"):
             st.load(tmp_path / "x.pt")

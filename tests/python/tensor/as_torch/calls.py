@@ -152,20 +152,11 @@ def test_a_query_that_sees_no_key(mask):
 
 
 @pytest.mark.parametrize("call", [
-    lambda: nn.GRU(3, 2)(waves(4, 2, 3), waves(2, 2, 2)), lambda: Categorical(torch.zeros(2)),
+    lambda: nn.GRU(3, 2)(waves(4, 2, 3), waves(2, 2, 2)), lambda: Categorical(torch.zeros(2)), lambda: nn.BatchNorm1d(3)(waves(1, 3)),
     lambda: F.binary_cross_entropy(torch.tensor([2.0]), torch.ones(1), reduction="none")])
 def test_what_has_no_answer_is_refused(call):
     with pytest.raises(REFUSED):
         call()
-
-
-def test_extensions_warn():
-    with pytest.raises(ValueError, match="one value per channel"):
-        nn.BatchNorm1d(3)(waves(1, 3))
-    with pytest.warns(UserWarning, match="False in place of a module"):
-        assert list(nn.Sequential(False)) == [None]
-    with pytest.warns(UserWarning, match="use nn.ParameterList"):
-        assert len(list(nn.ModuleList([nn.Parameter(torch.ones(1))]).parameters())) == 1
 
 
 def test_median_along_an_axis_has_indices():

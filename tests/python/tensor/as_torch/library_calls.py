@@ -307,7 +307,7 @@ def test_strings_of_python_2():
 @pytest.mark.parametrize("weights_only", [True, False])
 def test_what_no_option_loads(weights_only):
     with pytest.raises(ValueError, match="save dense tensors instead$"):
-        load_pickle(b"ctorch._utils\n_rebuild_sparse_tensor\n.", weights_only=weights_only)
+        load_pickle(b"ctorch._utils\n_rebuild_qtensor\n.", weights_only=weights_only)
     with pytest.raises(ValueError, match="FloatStorage by itself"):
         load_pickle(b"ctorch\nFloatStorage\n.", weights_only=weights_only)
 
