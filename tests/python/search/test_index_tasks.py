@@ -66,7 +66,8 @@ def test_a_dropped_transaction_rolls_back(path):
     blocks.clear()
     adding.result(10)
     assert list(index) == ["kept"] and saved(path) == []
-    assert index.transaction().__enter__().remove("kept") == 1  # one that was never shared still stands for the index
+    with pytest.raises(st.Error, match="has been rolled back"):
+        transaction.remove("kept")
 
 
 def test_a_waiting_change_collects_an_abandoned_transaction(path, monkeypatch):
@@ -87,7 +88,7 @@ def test_a_waiting_change_collects_an_abandoned_transaction(path, monkeypatch):
 
 
 @pytest.mark.parametrize("other_thread", ["used it", "began it", "did nothing"])
-def test_a_shared_transaction_refuses_changes_after_its_rollback(path, other_thread):
+def test_a_transaction_refuses_changes_after_its_rollback(path, other_thread):
     index = st.Index.open(path)
     block = index.transaction()
     transaction = start(block.__enter__).result(10) if other_thread == "began it" else block.__enter__()
@@ -95,10 +96,9 @@ def test_a_shared_transaction_refuses_changes_after_its_rollback(path, other_thr
         start(transaction.add, [1.0], "first half").result(10)
     block.__exit__(KeyError, KeyError(), None)
     late = start(transaction.add, [2.0], "late").exception(10)
-    if other_thread == "did nothing":  # it still stands for the index, as in 0.6.0
-        assert late is None and transaction.remove("late") == 1
-    else:
-        assert "has been rolled back" in late.message
+    assert "has been rolled back" in late.message and "through the index itself" in late.message
+    with pytest.raises(st.Error, match="has been rolled back"):
+        transaction.save()
     assert list(index) == []
     del block, transaction, late
     gc.collect()
@@ -122,7 +122,7 @@ def test_work_that_outlasts_a_canceled_block_is_refused(path, runs_in):
         has_ended.set()
         with pytest.raises(st.Error, match="has been rolled back"):
             await late
-        await asyncio.to_thread(transaction.add, [3.0], "started afterward")
+        await asyncio.to_thread(index.add, [3.0], "started afterward")
 
     index, has_ended = st.Index.open(path), threading.Event()
     asyncio.run(main())
