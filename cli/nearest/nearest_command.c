@@ -191,6 +191,18 @@ static int search_all(const nearest_args *want, st_input *database, st_nearest_s
     return status == ST_CLI_OK ? check_rows(want, database, done + split.count / cols) : status;
 }
 
+/* Prints a line for each neighbor, and none for the padding. */
+static int print_neighbors(st_sink *sink, int64_t queries, int64_t k, const int64_t *indices, const double *values) {
+    int status = ST_CLI_OK;
+    for (int64_t query = 0; query < queries && status == ST_CLI_OK; query++, indices += k, values += k) {
+        int64_t found = 0;
+        while (found < k && indices[found] != -1) found++;
+        status = st_sink_piece(sink, found, values, indices);
+        if (status == ST_CLI_OK) status = st_sink_end_row(sink);
+    }
+    return status;
+}
+
 /* cols: rows that were searched. names: an index whose ids are texts, or NULL. */
 static int write_answers(const nearest_args *want, int64_t cols, int64_t queries, st_progress *progress, st_index *names,
                          const int64_t *indices, const double *values) {
@@ -209,7 +221,9 @@ static int write_answers(const nearest_args *want, int64_t cols, int64_t queries
                                      .progress = progress,
                                      .index = names};
     int status = st_sink_open(&sink, &options);
-    if (status == ST_CLI_OK) status = st_sink_rows(&sink, queries, values, indices);
+    const int keeps_padding = want->prefix != NULL || want->json;
+    if (status == ST_CLI_OK)
+        status = keeps_padding ? st_sink_rows(&sink, queries, values, indices) : print_neighbors(&sink, queries, want->k, indices, values);
     if (status == ST_CLI_OK) status = st_sink_finish(&sink);
     st_sink_close(&sink);
     return status;
@@ -386,7 +400,8 @@ int st_cli_nearest(int argc, char **argv) {
         .name = name,
         .usage = "[-k K] [options] QUERIES DATABASE",
         .about = "Finds the exact K nearest neighbors in DATABASE of each row of QUERIES. Sums use double precision, and ties go to\n"
-                 "the lowest index. Prints row (the query), position (0 is the nearest), index (the database row) and value.\n",
+                 "the lowest index. Prints row (the query), position (0 is the nearest), index (the database row) and value.\n"
+                 "A row at the distance NaN is no neighbor. A missing neighbor has no line, and the index -1 with -o or --json.\n",
         .notes = "Both inputs are .npy arrays with one vector per row, of floats or of integers that f64 holds. They may be .gz,\n"
                  ".zst or file.npz:name, and one may be - for standard input. The database is read once, in blocks, and may be\n"
                  "larger than memory. DATABASE may also be an index saved by Python's st.Index; its metric and its ids are used.\n",

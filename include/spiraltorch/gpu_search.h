@@ -4,7 +4,8 @@
  *
  * The GPU only filters. It multiplies the queries with an f32 copy of the rows, and selects a few more than k candidates, which the CPU
  * then scores. An error bound proves that no other row can be in the result. Where it does not, as with many equal rows, the CPU searches
- * all rows for that query. The CPU also takes every search with k above 2048, or with one list of rows to search per query.
+ * all rows for that query. The CPU also takes every search with k above 2048, with one list of rows to search per query,
+ * with a mask, or for a product.
  *
  * A device is named as in device.h; "wgpu" means "wgpu:0". It needs 4 bytes per element of the database, whatever the dtype, and up to
  * 128 MB of workspace. ST_NEAREST_HAMMING is not supported. These functions are absent if the library is built with ST_BUILD_ML=OFF.

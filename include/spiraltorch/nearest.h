@@ -7,15 +7,16 @@
  *   ST_NEAREST_DOT      sum q x                                    largest first
  *   ST_NEAREST_COSINE   sum q x / sqrt(sum q^2 * sum x^2)          largest first; 0 if q or x is all zeros
  * Columns are added in ascending order, column c to partial sum c mod 8. The partial sums are combined as
- * ((0 + 4) + (2 + 6)) + ((1 + 5) + (3 + 7)). Ties go to the lowest row, and NaN sorts last. Results are therefore bit-identical on every
- * processor and for any number of threads. Few of these sums are actually computed: an f32 matrix product with an error bound rules out
+ * ((0 + 4) + (2 + 6)) + ((1 + 5) + (3 + 7)). Ties go to the lowest row. Results are therefore bit-identical on every processor and
+ * for any number of threads. Few of these sums are actually computed: an f32 matrix product with an error bound rules out
  * most rows first. ST_NEAREST_L2 with many queries and at most 128 columns skips rows by a k-d tree, if that is estimated to be faster.
  *
  * ST_NEAREST_HAMMING is the number of bits that differ, smallest first. Its queries and database are both ST_U8 or both ST_I8, with eight
  * bits per element; cols counts elements.
  *
- * Vectors are not rescaled. The cosine of f64 vectors with a norm above 1e75 or below 1e-75 may overflow or underflow, usually to 0 or
- * NaN.
+ * A row whose value is NaN is no neighbor, so a query with NaN gets only padding. The cosine of a vector with NaN or infinity is NaN, even
+ * with a zero vector. Where the squared norms of a cosine, or their product, would overflow or underflow, each vector is first scaled by a
+ * power of two.
  *
  * The queries x rows matrix is never stored. Memory use is proportional to the results, plus a few megabytes per thread. A k-d tree
  * adds at most 256 MB, and at most an eighth of st_process_memory(); if it cannot be allocated, all rows are scanned. If context is
@@ -66,12 +67,19 @@ typedef struct st_nearest_request {
  * Additional options. Set struct_size to sizeof(st_nearest_options); all other fields default to 0. For per-query filters, concatenate the
  * lists in request->search or request->leave_out. The list of query i then ends just before index ends[i]. For a CSR matrix,
  * the list is its indices, and the ends are indptr + 1.
+ *
+ * A mask is a per-query filter that is read in place: queries x rows contiguous bytes, which are nonzero for the rows to search or to leave
+ * out. A row must pass all lists and masks. A streaming search takes no mask, and only st_nearest_with and st_gpu_nearest take a product.
  */
 typedef struct st_nearest_options {
     uint32_t struct_size;
     st_dtype query_dtype;          /* dtype of the queries, if it differs from the database's */
     const int64_t *search_ends;    /* NULL: one list for all queries */
     const int64_t *leave_out_ends; /* NULL: one list for all queries */
+    const uint8_t *search_mask;    /* NULL: none */
+    const uint8_t *leave_out_mask; /* NULL: none */
+    int32_t is_product;            /* 1: rank as st_product_topk does */
+    const void *bias;              /* NULL, or the b of a product */
 } st_nearest_options;
 
 /* Initializes *request to search all rows of a contiguous f32 database. Arguments are not validated. */
@@ -95,7 +103,8 @@ ST_API st_status st_nearest_with(st_context *context, const st_nearest_request *
 /*
  * Finds the top k elements of each row of x W' + b, and their columns, without storing the product. x is request->queries x cols. W is
  * request->rows x cols, with one row per output as in a linear layer. b has one element of request->dtype per row of W, or is NULL. Each
- * element is the ST_NEAREST_DOT sum plus b; request->metric is ignored. Outputs and errors are as for st_nearest.
+ * element is the ST_NEAREST_DOT sum plus b; request->metric is ignored. Outputs and errors are as for st_nearest, except
+ * that NaN ranks last and keeps its column, so that a diverged model shows. For per-query filters, use st_nearest_options.is_product.
  */
 ST_API st_status st_product_topk(st_context *context, const st_nearest_request *request, const void *x, const void *weights,
                                  const void *bias, int64_t *indices, double *values);

@@ -66,6 +66,28 @@ ST_API st_status st_sparse_rank(st_context *context, const st_rank_request *requ
 ST_API st_status st_sparse_product_topk(st_context *context, const st_csr *a, const st_csr *b, int64_t k, double threshold, void *values,
                                         int64_t *columns);
 
+/* Some columns for each row of a product, as a list or as a mask. All zero means that there is no such filter. */
+typedef struct st_column_filter {
+    const int64_t *columns; /* in [0, b->cols), in any order; duplicates count once */
+    int64_t count;          /* length of columns */
+    const int64_t *ends;    /* NULL: one list for all rows. Otherwise the list of row i ends just before columns[ends[i]] */
+    const uint8_t *mask;    /* in place of columns: b->cols bytes for each row, nonzero for its columns */
+    int64_t mask_stride;    /* b->cols, or 0 for one mask for all rows */
+} st_column_filter;
+
+typedef struct st_product_filters {
+    uint32_t struct_size;       /* sizeof(st_product_filters) */
+    st_column_filter search;    /* only these columns compete */
+    st_column_filter leave_out; /* these do not */
+} st_product_filters;
+
+/*
+ * st_sparse_product_topk among the columns that the filters allow. filters may be NULL. With a mask, setup time and memory are O(b->cols).
+ * An invalid filter gives ST_E_ARGUMENT, and leaves the outputs unchanged.
+ */
+ST_API st_status st_sparse_product_topk_with(st_context *context, const st_csr *a, const st_csr *b, int64_t k, double threshold,
+                                             const st_product_filters *filters, void *values, int64_t *columns);
+
 #ifdef __cplusplus
 }
 #endif

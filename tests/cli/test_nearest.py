@@ -138,6 +138,13 @@ def test_64_bit_integers_are_searched_unless_they_would_be_rounded(tmp_path, dty
             assert "rounded.npy has an integer beyond 2^53" in error("nearest", "-k", 1, *paths, status=1)
 
 
+def test_a_missing_neighbor_has_no_line(tmp_path):
+    points = tmp_path / "points.npy"
+    np.save(points, np.array([[0.0], [np.nan], [2.0]]))
+    assert run("nearest", points, points).stdout == b"0\t0\t0\t0\n0\t1\t2\t4\n2\t0\t2\t0\n2\t1\t0\t4\n"
+    assert answer("nearest", points, points)["indices"] == [[0, 2, -1], [-1, -1, -1], [2, 0, -1]]
+
+
 def test_hamming(tmp_path):
     np.save(tmp_path / "bits.npy", np.array([[0, 0], [255, 1], [3, 0]], "u1"))
     found = answer("nearest", "-k", 2, "--metric", "hamming", tmp_path / "bits.npy", tmp_path / "bits.npy")

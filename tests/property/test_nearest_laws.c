@@ -107,6 +107,17 @@ static double add_up(const double *terms, int64_t count) {
     return ((s[0] + s[4]) + (s[2] + s[6])) + ((s[1] + s[5]) + (s[3] + s[7]));
 }
 
+/* For a cosine, scales each vector by a power of two, so that no square overflows or underflows. */
+static void rescale(vectors *v) {
+    for (double *row = v->numbers; row < v->numbers + v->rows * v->cols; row += v->cols) {
+        double largest = 0;
+        int exponent = 0;
+        for (int64_t col = 0; col < v->cols; col++) largest = fmax(largest, fabs(row[col]));
+        if (isfinite(largest)) (void)frexp(largest, &exponent);
+        for (int64_t col = 0; col < v->cols && abs(exponent) > 200; col++) row[col] = ldexp(row[col], -exponent);
+    }
+}
+
 static double compare(const vectors *queries, const vectors *rows, int32_t metric, int64_t query, int64_t row) {
     static double terms[3][MOST_TERMS];
     const double *q = queries->numbers + query * queries->cols, *x = rows->numbers + row * rows->cols;
@@ -119,7 +130,7 @@ static double compare(const vectors *queries, const vectors *rows, int32_t metri
         terms[2][col] = x[col] * x[col];
     }
     const double square = add_up(terms[1], queries->cols), other = add_up(terms[2], queries->cols);
-    return square == 0 || other == 0 ? 0 : sum / sqrt(square * other);
+    return square == 0 || other == 0 ? sum : sum / sqrt(square * other);
 }
 
 typedef struct found {
@@ -131,19 +142,22 @@ static int32_t compared_by;
 
 static int by_rank(const void *left, const void *right) {
     const found *a = left, *b = right;
-    if (isnan(a->value) != isnan(b->value)) return isnan(a->value) ? 1 : -1;
-    if (!isnan(a->value) && a->value != b->value) return (a->value < b->value) == (compared_by == ST_NEAREST_L2) ? -1 : 1;
+    if (a->value != b->value) return (a->value < b->value) == (compared_by == ST_NEAREST_L2) ? -1 : 1;
     return a->row < b->row ? -1 : 1;
 }
 
-static void expect(const vectors *queries, const vectors *rows, const st_nearest_request *request, const char *searched, int64_t *indices,
-                   double *values) {
+static void expect(const vectors *queries, const vectors *rows, const st_nearest_request *request, const st_nearest_options *options,
+                   const char *searched, int64_t *indices, double *values) {
     static found all[MOST_ROWS];
     compared_by = request->metric;
     for (int64_t query = 0; query < queries->rows; query++) {
         size_t count = 0;
-        for (int64_t row = 0; row < rows->rows; row++)
-            if (searched[row]) all[count++] = (found){compare(queries, rows, request->metric, query, row), row};
+        for (int64_t row = 0, at = query * rows->rows; row < rows->rows; row++, at++) {
+            if (!searched[row] || (options->search_mask != NULL && !options->search_mask[at])) continue;
+            if (options->leave_out_mask != NULL && options->leave_out_mask[at]) continue;
+            all[count] = (found){compare(queries, rows, request->metric, query, row), row};
+            if (!isnan(all[count].value)) count++;
+        }
         qsort(all, count, sizeof *all, by_rank);
         for (int64_t i = 0; i < request->k; i++) {
             indices[query * request->k + i] = (size_t)i < count ? all[i].row : -1;
@@ -208,6 +222,20 @@ static const int64_t *choose_rows(st_random *random, int64_t rows, int64_t *list
     return list;
 }
 
+/* Usually NULL. Otherwise each query has its own share of nonzero bytes, from none to all. Free it. */
+static uint8_t *choose_mask(st_random *random, int64_t queries, int64_t rows) {
+    static const uint64_t percents[] = {0, 1, 10, 50, 90, 99, 100};
+    if (!st_random_chance(random, 1, 5)) return NULL;
+    uint8_t *mask = malloc((size_t)(queries * rows));
+    assert_non_null(mask);
+    for (int64_t query = 0; query < queries; query++) {
+        const uint64_t percent = percents[st_random_below(random, sizeof percents / sizeof *percents)];
+        for (int64_t row = 0; row < rows; row++)
+            mask[query * rows + row] = st_random_below(random, 100) < percent ? (uint8_t)st_random_between(random, 1, 255) : 0;
+    }
+    return mask;
+}
+
 /* Integers have random bits; 8-bit ones may also have few values. */
 static int kind_for(st_dtype dtype, int kind) { return st_is_float(dtype) || (kind == FEW && st_dtype_size(dtype) == 1) ? kind : ANY_BITS; }
 
@@ -248,15 +276,23 @@ static void check_case(st_random *random, int number, st_dtype query_dtype, st_d
     double *expected = malloc(2 * wanted * sizeof(double)), *values = expected + wanted;
     assert_non_null(expected_indices);
     assert_non_null(expected);
-    expect(&q, &x, &request, searched, expected_indices, expected);
+    uint8_t *search_mask = choose_mask(random, queries, rows), *leave_out_mask = choose_mask(random, queries, rows);
+    const st_nearest_options options = {
+        .struct_size = sizeof options, .query_dtype = query_dtype, .search_mask = search_mask, .leave_out_mask = leave_out_mask};
+    if (request.metric == ST_NEAREST_COSINE) {
+        rescale(&q);
+        rescale(&x);
+    }
+    expect(&q, &x, &request, &options, searched, expected_indices, expected);
     st_context *context = contexts[number % 6];
-    const st_nearest_options options = {.struct_size = sizeof options, .query_dtype = query_dtype};
     assert_int_equal(st_nearest_with(context, &request, &options, q.first, x.first, indices, values), ST_OK);
     check_same(number, kinds[kind], &request, "in one call", expected_indices, expected, indices, values);
-    if (number % 4 == 0) {
+    if (number % 4 == 0 && !st_has_mask(&options)) {
         search_in_blocks(context, &request, &options, &q, &x, random, indices, values);
         check_same(number, kinds[kind], &request, "in blocks", expected_indices, expected, indices, values);
     }
+    free(search_mask);
+    free(leave_out_mask);
     free(expected_indices);
     free(expected);
     discard(&q);

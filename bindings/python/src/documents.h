@@ -232,13 +232,16 @@
     "metric: 'l2' (squared distance, smallest first), 'dot' or 'cosine' (similarity, largest first; 0 for a zero vector), or\n"  \
     "    'hamming' (differing bits, smallest first) for bits that are packed into uint8 or int8, as by numpy.packbits.\n"        \
     "search: the rows to search, or None for all. leave_out: the rows to exclude. Both take indices, a boolean mask, a list\n"   \
-    "    with one of these per query, or a CSR matrix of shape (queries, rows), whose stored entries name the rows.\n"           \
+    "    with one of these per query, or a sparse matrix or tensor of shape (queries, rows), whose entries name the rows.\n"     \
+    "    A stored False names none. A stored number 0 raises ValueError, as do integers that look like a mask. In an array,\n"   \
+    "    -1 is padding, and is ignored.\n"                                                                                       \
     "    leave_out=numpy.arange(n)[:, None] excludes each query itself when a database is searched for its own rows.\n"          \
     "device: a GPU, such as 'cuda' or 'wgpu:0', that filters the rows; the results do not change. Each call uploads the\n"       \
     "    database; an Index keeps it on the device. None, 'cpu' and 'auto' use only the CPU.\n\n"                                \
     "Returns TopK(values, indices), float64 and int64, k per query, nearest first. Rows are ranked by sums in double\n"          \
-    "precision. Ties go to the lowest index, and NaN ranks last, on every machine and for any number of threads. If fewer than\n"\
-    "k rows match, results are padded with index -1 and value NaN. The distance matrix is never stored. Errors are as in topk.\n\n"\
+    "precision. Ties go to the lowest index, on every machine and for any number of threads. A row at the distance NaN does\n"   \
+    "not match. If fewer than k rows match, results are padded with index -1 and value NaN. The distance matrix is never\n"      \
+    "stored. Errors are as in topk.\n\n"                                                                                         \
     ">>> import numpy, spiraltorch\n"                                                                                            \
     ">>> database = numpy.array([[0, 0], [3, 4], [1, 1], [3, 4]], dtype='float32')\n"                                            \
     ">>> values, indices = spiraltorch.nearest(database[1], database, 3)\n"                                                      \
@@ -260,12 +263,14 @@
     "([0.0, 2.0, 0.0], [0, 2, 1], [2, 1])\n"
 
 #define ST_PY_DOC_PRODUCT_TOPK                                                                                                   \
-    "product_topk(x, weights, k, bias=None)\n"                                                                                   \
+    "product_topk(x, weights, k, bias=None, *, search=None, leave_out=None)\n"                                                   \
     "--\n\n"                                                                                                                     \
     "The k greatest elements of each row of x @ weights.T + bias, without the others.\n\n"                                       \
     "x, weights: as queries and database in nearest; weights has a row for each output, as layers of torch keep it. bias: a\n"   \
-    "    number for each output, of the same dtype.\n\n"                                                                         \
-    "Returns TopK(values, indices), float64 and int64, as nearest does with metric='dot'. Raises what topk raises.\n\n"          \
+    "    number for each output, of the same dtype.\n"                                                                           \
+    "search, leave_out: the only outputs that compete, and those that do not, as in nearest.\n\n"                                \
+    "Returns TopK(values, indices), float64 and int64, as nearest does with metric='dot'. But NaN ranks last and keeps its\n"    \
+    "index, so that a diverged model shows. Raises what topk raises.\n\n"                                                        \
     ">>> import numpy, spiraltorch\n"                                                                                            \
     ">>> weights = numpy.array([[1, 0], [0, 1], [1, 1]], dtype='float32')\n"                                                     \
     ">>> spiraltorch.product_topk(numpy.array([2, 3], dtype='float32'), weights, 2).indices.tolist()\n"                          \
@@ -285,7 +290,7 @@
     "seed: an integer, with which row i draws by (seed, i, step), or one for each row, which then draws the same in any\n"       \
     "    batch; None, for all or for one row, draws afresh. step: how many tokens were drawn before.\n"                          \
     "leave_out: tokens that are not to be drawn, or a list of them for each row. Booleans are a mask: one for each token,\n"     \
-    "    True where it is not to be drawn.\n"                                                                                    \
+    "    True where it is not to be drawn. Sparse matrices, padding and masks of integers are treated as in nearest.\n"          \
     "prompt, generated: the tokens of each row so far, -1 for a missing place, for the penalties. logit_bias: a dict {token:\n"  \
     "    number}, or a list of one for each row. These come first, in the order of vLLM: a logit gets its bias; where its\n"      \
     "    token was in the prompt or generated, it is divided by repetition_penalty, or multiplied if it is not above 0; and\n"    \

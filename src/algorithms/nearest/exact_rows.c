@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* exact_rows.c - reads database rows in place, and compares them in double precision. */
+#include <float.h>
 #include <math.h>
 #include <string.h>
 
@@ -99,12 +100,27 @@ void st_offer(st_best *best, size_t k, st_wide row) {
 
 void st_keep_row(st_searcher *searcher, st_wide row, st_best *best) {
     const st_nearest_search *search = searcher->part->search;
-    const int has_own_rows = search->own_search != NULL || search->own_leave_out != NULL;
-    if (has_own_rows && !st_is_own_row(search, searcher->taken, (int64_t)row.index)) return;
+    if (row.key == search->order.nan_key && !search->keeps_nan) return;
+    if (st_has_own_rows(search) && !st_is_own_row(search, searcher->taken, (int64_t)row.index)) return;
     if (search->is_within)
         st_keep_found(searcher, row);
     else
         st_offer(best, search->k, row);
+}
+
+/* The largest magnitude of a vector's elements, ignoring NaN. */
+static double largest_of(size_t cols, const double *vector) {
+    double largest = 0;
+    for (size_t col = 0; col < cols; col++)
+        if (fabs(vector[col]) > largest) largest = fabs(vector[col]);
+    return largest;
+}
+
+double st_squared_norm(const st_exact_kernels *exact, size_t cols, const double *vector) {
+    const void *elements = vector;
+    double squares;
+    exact->sums(ST_SQUARES, 1, cols, NULL, &elements, 1, &squares);
+    return squares == 0 && largest_of(cols, vector) > 0 ? DBL_TRUE_MIN : squares;
 }
 
 st_status st_nearest_measure(const st_resources *resources, st_dtype dtype, int64_t rows, int64_t cols, const void *vectors,
@@ -120,7 +136,10 @@ st_status st_nearest_measure(const st_resources *resources, st_dtype dtype, int6
             exact->widen_fully(dtype, (size_t)cols, elements, space);
             elements = space;
         }
-        exact->sums(ST_SQUARES, dtype != ST_F32, (size_t)cols, NULL, &elements, 1, &squares[row]);
+        if (dtype == ST_F32)
+            exact->sums(ST_SQUARES, 0, (size_t)cols, NULL, &elements, 1, &squares[row]);
+        else
+            squares[row] = st_squared_norm(exact, (size_t)cols, elements);
     }
     st_release(&resources->host, space, bytes);
     return ST_OK;
@@ -160,6 +179,37 @@ static void fetch_rows(const st_searcher *searcher, const uint32_t *numbers, siz
                                   : narrow_row(searcher, numbers[i], searcher->gathered + i * search->cols);
 }
 
+/* Copies a vector, scaled by the power of two that brings its largest magnitude into [0.5, 1). Returns 0 instead if it is all zeros. */
+static int rescale(size_t count, const double *vector, double *to) {
+    const double largest = largest_of(count, vector);
+    int exponent = 0;
+    if (largest == 0) return 0;
+    if (isfinite(largest)) (void)frexp(largest, &exponent);
+    for (size_t i = 0; i < count; i++) to[i] = ldexp(vector[i], -exponent);
+    return 1;
+}
+
+/* The cosine of the current query and a row, from their product and squared norms if these neither overflowed nor underflowed. */
+static double cosine_of(const st_searcher *searcher, uint32_t number, double product, double query_squares, double row_squares) {
+    const double min_squares = 0x1p-960; /* terms that underflow are negligible beside this */
+    const double both = query_squares * row_squares;
+    if (query_squares >= min_squares && row_squares >= min_squares && both >= DBL_MIN && both <= DBL_MAX) return product / sqrt(both);
+
+    /* The product with a zero vector is 0, or NaN if the other vector is not finite. So is the cosine. */
+    const st_nearest_search *search = searcher->part->search;
+    if (isnan(query_squares) || isnan(row_squares)) return (double)NAN;
+    if ((row_squares == 0 && !search->is_wide) || (query_squares == 0 && !st_is_wide(search->query_dtype))) return product;
+    double *query = searcher->rescaled, *row = query + search->padded;
+    if (!rescale(search->cols, st_wide_row_at(searcher, number, row), row) || !rescale(search->padded, searcher->query, query))
+        return product;
+
+    const void *rows[] = {row, query};
+    double squares[2];
+    search->exact->sums(ST_PRODUCTS, 1, search->cols, query, rows, 1, &product);
+    search->exact->sums(ST_SQUARES, 1, search->cols, NULL, rows, 2, squares);
+    return product / sqrt(squares[0] * squares[1]);
+}
+
 void st_compare_exactly(st_searcher *searcher, double squares, const uint32_t *numbers, size_t count, st_best *best) {
     const st_part *part = searcher->part;
     const st_nearest_search *search = part->search;
@@ -176,7 +226,7 @@ void st_compare_exactly(st_searcher *searcher, double squares, const uint32_t *n
             exact->sums(ST_SQUARES, search->is_wide, search->cols, NULL, rows, now, others);
         for (size_t i = 0; i < now; i++) {
             if (part->squares != NULL) others[i] = part->squares[numbers[done + i]];
-            if (metric == ST_NEAREST_COSINE) values[i] = squares == 0 || others[i] == 0 ? 0 : values[i] / sqrt(squares * others[i]);
+            if (metric == ST_NEAREST_COSINE) values[i] = cosine_of(searcher, numbers[done + i], values[i], squares, others[i]);
             if (part->bias != NULL) values[i] += st_bias_at(part, numbers[done + i]);
             st_keep_row(searcher, (st_wide){st_key_of_value(search, values[i]), (uint64_t)(part->first + numbers[done + i])}, best);
         }

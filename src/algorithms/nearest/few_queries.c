@@ -37,11 +37,20 @@ static st_dtype dtype_in_place(const st_nearest_search *search) {
     return dtype == ST_F32 || (is_narrow && search->filter->reads_narrow && search->cols >= search->filter->cols) ? dtype : 0;
 }
 
+/*
+ * Whether l2 queries that float32 cannot represent are rounded to it. Rows of 8 or 16 bits lie far apart compared with that rounding, so
+ * the bound stays tight, and they can be read in place. Other rows are centered on such a query.
+ */
+static int rounds_queries(const st_nearest_search *search) {
+    const st_dtype dtype = dtype_in_place(search);
+    return search->request.metric == ST_NEAREST_L2 && st_is_wide(search->query_dtype) && dtype != 0 && dtype != ST_F32;
+}
+
 size_t st_max_few_queries(const st_nearest_search *search) {
     const int32_t metric = search->request.metric;
     /* Rows are converted once per query, or may have to be. */
     if (metric == ST_NEAREST_L2 && search->is_wide) return 1;
-    if (metric == ST_NEAREST_L2 && st_is_wide(search->query_dtype)) return 2;
+    if (metric == ST_NEAREST_L2 && st_is_wide(search->query_dtype) && !rounds_queries(search)) return 2;
     /* Each pair of a query and a row ends with a horizontal sum, which short rows do not amortize. The thresholds are measured. */
     const size_t steps = search->cols / search->filter->cols;
     size_t tiles = 0;
@@ -73,7 +82,8 @@ static int has_small_integers(const double *query, size_t cols) {
 st_query_form st_form_of_query(const st_searcher *searcher) {
     const st_nearest_search *search = searcher->part->search;
     const st_dtype dtype = dtype_in_place(search);
-    if (search->request.metric == ST_NEAREST_L2 && (search->is_wide || !has_floats(searcher->query, search->cols))) return ST_QUERY_ORIGIN;
+    const int may_center = search->request.metric == ST_NEAREST_L2 && !rounds_queries(search);
+    if (may_center && (search->is_wide || !has_floats(searcher->query, search->cols))) return ST_QUERY_ORIGIN;
     const int has_bytes = (dtype == ST_I8 || dtype == ST_U8) && search->cols <= MOST_INTEGER_COLS;
     return has_bytes && has_small_integers(searcher->query, search->cols) ? ST_QUERY_INTEGERS : ST_QUERY_FLOATS;
 }
@@ -85,6 +95,16 @@ st_query_form st_form_of_query(const st_searcher *searcher) {
  */
 static double relative_error(const st_nearest_search *search) {
     return 1.01 * st_error_after(2 * (double)search->cols / (double)search->filter->cols + 26);
+}
+
+/*
+ * Rounding moves q' by d <= u |q'|, and so a distance D by as much. Its s = D^2 / 2 changes by up to d D + d^2 / 2, which for any r < 1 is
+ * less than r s + d^2 / r. With the sum's relative error as r, the relative bound triples, and this returns the rest, with the underflow.
+ */
+double st_rounded_query_error(const st_nearest_search *search, double length) {
+    if (!rounds_queries(search)) return 0;
+    const double moved = st_error_after(2) * length;
+    return moved * moved / relative_error(search) + (double)search->cols * 0x1p-147;
 }
 
 static void begin_tile(const st_searcher *searcher, st_query_form form, tile *to) {
@@ -117,7 +137,7 @@ static void add_to_tile(st_searcher *searcher, size_t query, tile *to) {
     to->few.factors[slot] = searcher->factors[query] * to->few.scale;
     to->few.slacks[slot] = (float)slack;
     to->least_errors[slot] = smallest;
-    if (to->few.is_apart) searcher->relative = error;
+    if (to->few.is_apart) searcher->relative = rounds_queries(search) ? 3 * error : error;
     if (searcher->errors[query] < smallest) searcher->errors[query] = smallest;
     st_settle_limit(searcher, query);
 }

@@ -28,7 +28,7 @@ enum {
 int st_few_rows_pay(const st_nearest_search *search, size_t rows) {
     const size_t queries = (size_t)(search->request.queries / search->request.threads);
     if (search->is_within || search->request.metric == ST_NEAREST_HAMMING || search->k > ST_FEW_ROWS_MAX_K) return 0;
-    if (search->own_search != NULL || search->own_leave_out != NULL) return 0;
+    if (st_has_own_rows(search)) return 0;
     if (search->rows_seen >= rows) return 0; /* earlier parts give shortlists a good limit from the start */
 
     if (rows > MAX_ROWS || search->cols > MAX_ELEMENTS / st_max(rows, ST_FILTER_COLS)) return 0;
@@ -189,6 +189,18 @@ static const double MARGIN_FACTOR = 2.001; /* the 2 of the margin 2 e, rounded u
 /* From this squared norm on, a query counts as huge, and is compared with all rows. */
 static const float HUGE_SQUARED_NORM = 1e30F;
 
+/* Answers a query whose candidates are unknown, or may be all rows. */
+static void search_unusual(st_searcher *searcher, size_t query) {
+    const st_part *part = searcher->part;
+    st_best *best = &part->search->best[query];
+    const double squares = st_take_query(searcher, query);
+    const st_query_role role = st_role_of_query(searcher);
+    if (role == ST_SCANNED)
+        st_compare_exactly(searcher, squares, searcher->numbers, searcher->tiled_rows, best);
+    else
+        st_search_directly(searcher, query, role, part->first, part->end, best);
+}
+
 static void search_panel(st_searcher *searcher, const st_tile_error *error, size_t first, size_t count) {
     st_nearest_search *search = searcher->part->search;
     float squares[ST_FILTER_COLS];
@@ -200,18 +212,20 @@ static void search_panel(st_searcher *searcher, const st_tile_error *error, size
     }
     search->filter->find_candidates(&searcher->few_rows);
 
-    uint32_t usual = 0; /* a bit for each query that is finite and not huge. The others need all rows */
-    for (size_t lane = 0; lane < count; lane++) usual |= (uint32_t)(squares[lane] < HUGE_SQUARED_NORM) << lane;
+    const int zeros_tie = search->request.metric != ST_NEAREST_L2 && searcher->part->bias == NULL;
+    const float least = zeros_tie ? 0 : -1;
+    uint32_t usual = 0; /* a bit for each query that is finite, not huge, and not tied */
+    for (size_t lane = 0; lane < count; lane++) usual |= (uint32_t)((squares[lane] > least) & (squares[lane] < HUGE_SQUARED_NORM)) << lane;
     const uint32_t answered = answer_sole_candidates(searcher, first, usual);
 
     for (size_t lane = 0; lane < count; lane++) {
         if (answered >> lane & 1) continue;
-        const uint32_t *numbers = searcher->numbers;
-        size_t candidates = searcher->tiled_rows;
-        if (usual >> lane & 1) { /* outliers are candidates of every query */
-            numbers = searcher->outliers;
-            candidates = searcher->outlier_count + list_candidates(searcher, lane, searcher->outliers + searcher->outlier_count);
+        if (!(usual >> lane & 1)) {
+            search_unusual(searcher, first + lane);
+            continue;
         }
+        uint32_t *numbers = searcher->outliers; /* which are candidates of every query */
+        const size_t candidates = searcher->outlier_count + list_candidates(searcher, lane, numbers + searcher->outlier_count);
         st_compare_exactly(searcher, st_take_query(searcher, first + lane), numbers, candidates, &search->best[first + lane]);
     }
 }

@@ -29,6 +29,7 @@ typedef struct st_shortlist {
     float limit;
     int32_t is_open; /* 0 if the query is answered another way; limit is then below all values */
     size_t count, room;
+    size_t checked; /* so many leading entries have passed the query's own filters */
 } st_shortlist;
 
 /*

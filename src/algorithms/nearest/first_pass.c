@@ -147,6 +147,7 @@ static void compare_best(st_searcher *searcher, size_t query, size_t count, st_s
     const st_code_scan *scan = &searcher->first_pass->scan;
     st_narrow *candidates = candidates_of(scan, query);
     uint32_t numbers[ST_FILTER_COLS];
+    if (searcher->roles[query] != ST_SCANNED) return; /* a row without a bound is a candidate even of these */
     if (count < scan->counts[query]) searcher->part->search->select(candidates, scan->counts[query], count);
     const double squares = st_take_query(with, searcher->first + query);
     for (size_t done = 0; done < count; done += ST_FILTER_COLS) {
@@ -203,12 +204,13 @@ void st_first_pass_begin(st_searcher *searcher) {
     pass->has_failed = 0;
     const size_t lanes = pass->method != ST_SCAN_FEW ? pass->kernel->lanes : 1, padded = st_round_up(scan->queries, lanes);
     const st_query_layout layout = st_code_layout(pass->kernel, pass->method);
-    memset(scan->query_codes + (padded - lanes) * scan->depth, 0, lanes * scan->depth);
+    memset(scan->query_codes, 0, padded * scan->depth);
     for (size_t query = 0; query < padded; query++) {
         st_query_terms *terms = &pass->terms[query];
         *terms = (st_query_terms){.norm = 1};
-        scan->limits[query] = query < scan->queries ? -INFINITY : INFINITY;
-        if (query < scan->queries) {
+        const int is_scanned = query < scan->queries && searcher->roles[query] == ST_SCANNED;
+        scan->limits[query] = is_scanned ? -INFINITY : INFINITY;
+        if (is_scanned) {
             const double squares = st_take_query(searcher, searcher->first + query);
             *terms = st_code_query(search->request.metric, search->cols, searcher->query, squares, searcher->part->coded->center, layout,
                                    pass->work, scan->query_codes + query / lanes * lanes * scan->depth + query % lanes * 4);

@@ -65,6 +65,6 @@ void st_compare_bits(st_searcher *searcher, size_t query, const uint32_t *number
 void st_search_bits(st_searcher *searcher, size_t rows) {
     const st_nearest_search *search = searcher->part->search;
     for (size_t query = 0; query < searcher->count; query++)
-        if (!st_is_listed(search, searcher->first + query))
+        if (searcher->roles[query] == ST_SCANNED)
             st_compare_bits(searcher, searcher->first + query, searcher->numbers, rows, search->is_within ? NULL : &searcher->best[query]);
 }

@@ -7,8 +7,7 @@
 #include "base/checked.h"
 #include "base/fail.h"
 #include "base/overlap.h"
-#include "base/request_size.h"
-#include "base/struct_compat.h"
+#include "base/struct_size.h"
 #include "rank/request.h"
 
 static const char *const metrics[] = {
@@ -99,6 +98,17 @@ st_status st_nearest_check_bits(st_dtype dtype, st_dtype query_dtype) {
     return ST_OK;
 }
 
+static st_status check_options(const st_nearest_options *options, st_nearest_use use, const st_nearest_request *request) {
+    int64_t bytes;
+    if (options->is_product && use != ST_NEAREST_WHOLE)
+        return st_fail(ST_E_ARGUMENT, "options.is_product is set for a streaming or radius search; use st_nearest_with");
+    if (options->bias != NULL && !options->is_product) return st_fail(ST_E_ARGUMENT, "options.bias is set without options.is_product");
+    if (!st_has_mask(options)) return ST_OK;
+    if (use == ST_NEAREST_BLOCKS) return st_fail(ST_E_ARGUMENT, "options has a mask, which a streaming search does not take; give lists");
+    if (!st_multiply_i64(request->queries, request->rows, &bytes)) return st_fail(ST_E_ARGUMENT, "options: a mask exceeds 2^63 bytes");
+    return ST_OK;
+}
+
 st_status st_nearest_check(const st_nearest_request *given, st_nearest_use use, const void *queries, const char *name, int32_t most_threads,
                            st_nearest_request *resolved) {
     st_nearest_options none;
@@ -109,12 +119,12 @@ st_status st_nearest_check_with(const st_nearest_request *given, const st_neares
                                 const char *name, int32_t most_threads, st_nearest_request *resolved, st_nearest_options *own) {
     *own = (st_nearest_options){.struct_size = sizeof *own};
     if (given == NULL) return st_fail(ST_E_ARGUMENT, "request is NULL; get one from st_nearest_request_init");
-    if (ST_CHECK_REQUEST_SIZE(st_nearest_request, given) != ST_OK) return ST_E_ARGUMENT;
+    if (ST_CHECK_INITIALIZED(st_nearest_request, given, "request") != ST_OK) return ST_E_ARGUMENT;
     st_nearest_request *const r = resolved;
     *r = *given;
-    if (use == ST_NEAREST_PRODUCT) r->metric = ST_NEAREST_DOT;
     if (use == ST_NEAREST_BLOCKS) r->rows = INT64_MAX;
-    st_status status = options == NULL ? ST_OK : ST_SIZED_READ(st_nearest_options, own, options, "options");
+    st_status status = options == NULL ? ST_OK : ST_READ_STRUCT(st_nearest_options, own, options, "options");
+    if (own->is_product) r->metric = ST_NEAREST_DOT;
     if (own->query_dtype == 0) own->query_dtype = r->dtype;
     if (status == ST_OK) status = check_dtype("dtype", r->dtype);
     if (status == ST_OK) status = check_dtype("query_dtype", own->query_dtype);
@@ -128,7 +138,8 @@ st_status st_nearest_check_with(const st_nearest_request *given, const st_neares
     if (r->cols < 1) return st_fail(ST_E_ARGUMENT, "cols is %lld; it must be at least 1", (long long)r->cols);
     if (r->k < 0) return st_fail(ST_E_ARGUMENT, "k is %lld; it must be at least 0", (long long)r->k);
     if (r->threads == 0 || r->threads > most_threads) r->threads = most_threads;
-    status = check_matrix(r, own->query_dtype, name, queries, r->queries, r->query_stride, r->query_col_stride);
+    status = check_matrix(r, own->query_dtype, own->is_product ? "x" : name, queries, r->queries, r->query_stride, r->query_col_stride);
+    if (status == ST_OK) status = check_options(own, use, r);
     if (status == ST_OK) status = check_list("search", r->search, r->search_count, r->rows);
     if (status == ST_OK) status = check_list("leave_out", r->leave_out, r->leave_out_count, r->rows);
     if (status == ST_OK) status = st_nearest_check_ends("search", r->search, own->search_ends, r->queries, r->search_count);
@@ -150,11 +161,13 @@ static void add_matrix(const st_nearest_request *request, st_dtype dtype, const 
     if (st_request_extent(&matrix, &low, &high)) (void)st_range_of(data, low, high, &piece->range);
 }
 
-st_status st_nearest_check_apart(const st_nearest_request *request, st_nearest_use use, const st_nearest_arrays *arrays) {
-    const int is_product = use == ST_NEAREST_PRODUCT;
+st_status st_nearest_check_apart(const st_nearest_request *request, const st_nearest_options *options, const st_nearest_arrays *arrays) {
+    const int is_product = options->is_product;
     const void *const outputs[] = {arrays->indices, arrays->values}, *const lists[] = {request->search, request->leave_out};
     const int64_t counts[] = {request->search_count, request->leave_out_count};
-    st_piece pieces[7] = {{.name = "indices"}, {.name = "values"}, {.name = "search"}, {.name = "leave_out"}, {.name = "bias"}};
+    const uint8_t *const masks[] = {options->search_mask, options->leave_out_mask};
+    st_piece pieces[9] = {{.name = "indices"},     {.name = "values"},         {.name = "search"}, {.name = "leave_out"},
+                          {.name = "search_mask"}, {.name = "leave_out_mask"}, {.name = "bias"}};
     int64_t bytes;
     if (!st_multiply_i64(request->queries, request->k, &bytes) || !st_multiply_i64(bytes, 8, &bytes))
         return st_fail(ST_E_ARGUMENT, "queries is %lld and k is %lld; the results exceed 2^63 bytes", (long long)request->queries,
@@ -163,11 +176,12 @@ st_status st_nearest_check_apart(const st_nearest_request *request, st_nearest_u
         if (outputs[i] != NULL && !st_range_of(outputs[i], 0, bytes, &pieces[i].range))
             return st_fail(ST_E_ARGUMENT, "%s extends past the address space", pieces[i].name);
         if (lists[i] != NULL) (void)st_range_of(lists[i], 0, counts[i] * 8, &pieces[2 + i].range);
+        if (masks[i] != NULL) (void)st_range_of(masks[i], 0, request->queries * request->rows, &pieces[4 + i].range);
     }
-    if (arrays->bias != NULL) (void)st_range_of(arrays->bias, 0, request->rows * st_dtype_size(request->dtype), &pieces[4].range);
-    add_matrix(request, arrays->query_dtype != 0 ? arrays->query_dtype : request->dtype, is_product ? "x" : "queries", arrays->queries,
-               request->queries, request->query_stride, request->query_col_stride, &pieces[5]);
+    if (options->bias != NULL) (void)st_range_of(options->bias, 0, request->rows * st_dtype_size(request->dtype), &pieces[6].range);
+    add_matrix(request, options->query_dtype, is_product ? "x" : "queries", arrays->queries, request->queries, request->query_stride,
+               request->query_col_stride, &pieces[7]);
     add_matrix(request, request->dtype, is_product ? "weights" : "database", arrays->database, request->rows, request->row_stride,
-               request->col_stride, &pieces[6]);
-    return st_check_apart(pieces, 2, 7);
+               request->col_stride, &pieces[8]);
+    return st_check_apart(pieces, 2, 9);
 }

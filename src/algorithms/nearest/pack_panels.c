@@ -103,9 +103,8 @@ static void clear_columns(const st_filter_kernel *kernel, size_t depth, const fl
 static double factor_of(const st_searcher *searcher, size_t row, float squares) {
     const st_part *part = searcher->part;
     if (squares > 1e-25F && squares < 1e25F) return 1 / sqrt((double)squares);
-    const void *elements = st_wide_row_at(searcher, searcher->numbers[row], searcher->wide);
-    double sum;
-    part->search->exact->sums(ST_SQUARES, 1, part->search->cols, NULL, &elements, 1, &sum);
+    const double *elements = st_wide_row_at(searcher, searcher->numbers[row], searcher->wide);
+    const double sum = st_squared_norm(part->search->exact, part->search->cols, elements);
     if (!isfinite(sum)) return (double)NAN;
     return sum == 0 ? 0 : 1 / (sqrt(sum) * (double)part->scale);
 }

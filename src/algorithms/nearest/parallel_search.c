@@ -42,6 +42,7 @@ static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) 
     searcher->bounds = st_take_space(memory, &used, part->group, sizeof(double));
     searcher->errors = st_take_space(memory, &used, part->group, sizeof(double));
     searcher->lists = st_take_space(memory, &used, part->group, sizeof(st_shortlist));
+    searcher->roles = st_take_space(memory, &used, part->group, sizeof *searcher->roles);
     st_narrow *entries = st_take_space(memory, &used, part->group * part->capacity, sizeof *entries);
     st_best *best = st_take_space(memory, &used, own, sizeof *best);
     st_wide *best_rows = st_take_space(memory, &used, own * k, sizeof *best_rows);
@@ -56,6 +57,7 @@ static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) 
     searcher->wide = st_take_space(memory, &used, (search->is_wide ? ST_FILTER_COLS : 1) * search->cols, sizeof(double));
     searcher->packed = st_take_space(memory, &used, search->cols, sizeof(double));
     searcher->query = st_take_space(memory, &used, search->padded, sizeof(double));
+    searcher->rescaled = st_take_space(memory, &used, search->request.metric == ST_NEAREST_COSINE ? 2 * search->padded : 0, sizeof(double));
     for (size_t query = 0; memory != NULL && query < part->group; query++)
         searcher->lists[query] = (st_shortlist){.entries = entries + query * part->capacity};
     for (size_t query = 0; memory != NULL && query < own; query++) best[query] = (st_best){best_rows + query * k, 0};
@@ -95,8 +97,22 @@ static void search_chunks(st_searcher *searcher, int64_t first, int64_t end) {
     }
 }
 
+/* Searches a range for the group's tied queries, and returns how many queries are left for the scan. */
+static size_t search_tied(st_searcher *searcher, int64_t first, int64_t end) {
+    const int is_within = searcher->part->search->is_within;
+    size_t scanned = 0;
+    for (size_t query = 0; query < searcher->count; query++) {
+        const st_query_role role = searcher->roles[query];
+        scanned += role == ST_SCANNED;
+        if (role == ST_TIED_AT_ZERO || role == ST_TIED_AT_NAN)
+            st_search_directly(searcher, st_query_number(searcher, query), role, first, end, is_within ? NULL : &searcher->best[query]);
+    }
+    return scanned;
+}
+
 static void search_range(st_searcher *searcher, int64_t first, int64_t end) {
     const st_part *part = searcher->part;
+    if (search_tied(searcher, first, end) == 0) return;
     if (!part->is_scattered) {
         search_chunks(searcher, first, end);
         return;
@@ -142,10 +158,13 @@ static void search_item(void *argument, int64_t item, int32_t worker) {
     search_range(searcher, first, part->end - first < part->range_rows ? part->end : first + part->range_rows);
 }
 
-/* A work item for one query: if its own list restricts it to a few rows, compares it with these directly. */
+/* A work item for one query: if its own filters restrict it to a few rows, compares it with these directly. */
 static void search_listed(void *argument, int64_t item, int32_t worker) {
     st_workspace *of = argument;
-    if (st_is_listed(of->part.search, (size_t)item)) st_search_listed(&of->searchers[worker], (size_t)item);
+    const st_part *part = &of->part;
+    st_best *best = part->search->is_within ? NULL : &part->search->best[item];
+    if (st_is_listed(part->search, (size_t)item))
+        st_search_directly(&of->searchers[worker], (size_t)item, ST_LISTED, part->first, part->end, best);
 }
 
 /* A work item for one query, after the threads divided the rows: finishes each thread's candidates, and merges their best rows. */
@@ -247,7 +266,7 @@ static st_status search_part(const st_part *rows) {
     }
     const int64_t groups = (search->request.queries + (int64_t)part->group - 1) / (int64_t)part->group;
     int64_t listed = 0;
-    for (int64_t query = 0; search->own_search != NULL && query < search->request.queries; query++)
+    for (int64_t query = 0; search->is_listed != NULL && query < search->request.queries; query++)
         listed += st_is_listed(search, (size_t)query);
     int is_done = listed == 0 || st_run_items(search, search->request.queries, search_listed, &of);
     if (is_done && listed < search->request.queries)

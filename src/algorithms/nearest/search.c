@@ -97,6 +97,7 @@ static st_status make_search(const st_resources *resources, const asked *by, st_
     search->padded = (search->cols + ST_EXACT_LANES - 1) / ST_EXACT_LANES * ST_EXACT_LANES;
     search->queries = by->queries;
     search->outputs = by->outputs;
+    search->keeps_nan = by->options->is_product;
     if (by->radius != NULL) {
         search->is_within = 1;
         search->radius = *by->radius;
@@ -300,7 +301,7 @@ static st_status search_groups(const st_resources *resources, st_nearest_request
                           .first = first};
         status = make_search(resources, &by, &search);
         if (search == NULL) return status;
-        status = st_search_rows(search, 0, request.rows, arrays->database, arrays->bias, NULL);
+        status = st_search_rows(search, 0, request.rows, arrays->database, options->bias, NULL);
         if (status == ST_OK)
             write_answers(search, arrays->indices == NULL ? NULL : arrays->indices + first * request.k,
                           arrays->values == NULL ? NULL : arrays->values + first * request.k);
@@ -315,7 +316,8 @@ static st_status search_whole(const st_resources *resources, const st_nearest_re
     st_nearest_search *search = NULL;
     st_status status = ST_OK;
     const asked by = {.request = request, .options = options, .queries = arrays->queries, .outputs = arrays};
-    if (options->search_ends == NULL && st_may_use_tree(request, request->rows)) (void)make_search(resources, &by, &search);
+    if (options->search_ends == NULL && !st_has_mask(options) && st_may_use_tree(request, request->rows))
+        (void)make_search(resources, &by, &search);
     const int is_done =
         search != NULL && st_search_by_tree(&(st_part){.search = search, .rows = arrays->database, .end = request->rows}, &status);
     st_nearest_close(search);
@@ -323,16 +325,14 @@ static st_status search_whole(const st_resources *resources, const st_nearest_re
 }
 
 static st_status search_all(const st_resources *resources, const st_nearest_request *given, const st_nearest_options *options,
-                            st_nearest_use use, st_nearest_arrays *arrays) {
-    const int is_product = use == ST_NEAREST_PRODUCT;
+                            const st_nearest_arrays *arrays) {
     st_nearest_request request;
     st_nearest_options own;
     st_stoppable call;
     st_status status =
-        st_nearest_check_with(given, options, use, arrays->queries, is_product ? "x" : "queries", resources->threads, &request, &own);
-    arrays->query_dtype = own.query_dtype;
-    if (status == ST_OK) status = st_nearest_check_rows(&request, request.rows, arrays->database, is_product ? "weights" : "database");
-    if (status == ST_OK) status = st_nearest_check_apart(&request, use, arrays);
+        st_nearest_check_with(given, options, ST_NEAREST_WHOLE, arrays->queries, "queries", resources->threads, &request, &own);
+    if (status == ST_OK) status = st_nearest_check_rows(&request, request.rows, arrays->database, own.is_product ? "weights" : "database");
+    if (status == ST_OK) status = st_nearest_check_apart(&request, &own, arrays);
     if (status != ST_OK || request.k == 0) return status;
     st_stoppable_begin(&call, &resources->stops);
     return st_stoppable_end(&call, search_whole(resources, &request, &own, arrays));
@@ -342,7 +342,7 @@ st_status st_search_within(const st_resources *resources, const st_nearest_reque
                            const void *queries, const void *database, double radius, st_nearest_search **search) {
     st_nearest_request request;
     st_nearest_options own;
-    st_status status = st_nearest_check_with(given, options, ST_NEAREST_WHOLE, queries, "queries", resources->threads, &request, &own);
+    st_status status = st_nearest_check_with(given, options, ST_NEAREST_RADIUS, queries, "queries", resources->threads, &request, &own);
     if (status == ST_OK) status = st_nearest_check_rows(&request, request.rows, database, "database");
     const asked by = {.request = &request, .options = &own, .queries = queries, .radius = &radius};
     if (status == ST_OK) status = make_search(resources, &by, search);
@@ -358,8 +358,7 @@ st_status st_nearest(st_context *context, const st_nearest_request *request, con
 st_status st_nearest_with(st_context *context, const st_nearest_request *request, const st_nearest_options *options, const void *queries,
                           const void *database, int64_t *indices, double *values) {
     ST_PLAIN_FLOATS;
-    st_nearest_arrays arrays = {queries, database, NULL, indices, values, 0};
-    return search_all(st_resources_of(context), request, options, ST_NEAREST_WHOLE, &arrays);
+    return search_all(st_resources_of(context), request, options, &(st_nearest_arrays){queries, database, indices, values});
 }
 
 st_status st_product_topk(st_context *context, const st_nearest_request *request, const void *x, const void *weights, const void *bias,
@@ -370,6 +369,6 @@ st_status st_product_topk(st_context *context, const st_nearest_request *request
 
 st_status st_product_topk_by(const st_resources *resources, const st_nearest_request *request, const void *x, const void *weights,
                              const void *bias, int64_t *indices, double *values) {
-    st_nearest_arrays arrays = {x, weights, bias, indices, values, 0};
-    return search_all(resources, request, NULL, ST_NEAREST_PRODUCT, &arrays);
+    const st_nearest_options options = {.struct_size = sizeof options, .is_product = 1, .bias = bias};
+    return search_all(resources, request, &options, &(st_nearest_arrays){x, weights, indices, values});
 }

@@ -46,6 +46,12 @@ typedef struct st_found_list {
     size_t count, bytes;
 } st_found_list;
 
+/* A per-query filter with a byte for each query and row. A row passes if its byte is nonzero, or with `excludes` if it is zero. */
+typedef struct st_row_mask {
+    const uint8_t *bytes;
+    int excludes;
+} st_row_mask;
+
 struct st_nearest_search {
     const st_resources *resources;
     const st_exact_kernels *exact;
@@ -55,7 +61,11 @@ struct st_nearest_search {
     void (*sort)(st_narrow *entries, size_t count);
     st_nearest_request request;
     st_searched searched;
-    st_row_list *own_search, *own_leave_out;  /* per query; NULL if it has none */
+    st_row_list *own_search, *own_leave_out; /* per query; NULL if it has none */
+    st_row_mask masks[2];                    /* the first mask_count are in use */
+    size_t mask_count;
+    uint8_t *is_listed;                       /* see st_is_listed; NULL if no query can be */
+    int keeps_nan;                            /* a row whose v is NaN ranks last; otherwise it is dropped */
     size_t enough_copies;                     /* further duplicates of a row cannot be in any result */
     st_order order;                           /* of v */
     size_t k, cols, padded;                   /* padded: cols rounded up to a multiple of the exact sums' lanes */
@@ -83,6 +93,16 @@ static inline uint64_t st_key_of_value(const st_nearest_search *search, double v
     uint64_t bits;
     memcpy(&bits, &value, sizeof bits);
     return st_key_of(&search->order, bits);
+}
+
+/* Whether the queries have filters of their own. */
+static inline int st_has_own_rows(const st_nearest_search *search) {
+    return search->own_search != NULL || search->own_leave_out != NULL || search->mask_count > 0;
+}
+
+/* Whether a query is restricted to so few rows that it visits them directly. */
+static inline int st_is_listed(const st_nearest_search *search, size_t query) {
+    return search->is_listed != NULL && search->is_listed[query];
 }
 
 static inline int st_has_wide_vectors(const st_nearest_search *search) { return search->is_wide || st_is_wide(search->query_dtype); }
@@ -137,6 +157,14 @@ typedef enum st_query_form {
     ST_QUERY_ORIGIN    /* as zeros: rows are centered on the query in double precision, before conversion to float */
 } st_query_form;
 
+/* Whether a query takes part in the scan, or why it does not. */
+typedef enum st_query_role {
+    ST_SCANNED,
+    ST_LISTED,       /* see st_is_listed */
+    ST_TIED_AT_ZERO, /* it is all zeros, so its product or cosine with every finite row is 0 */
+    ST_TIED_AT_NAN   /* it has a NaN */
+} st_query_role;
+
 /* One thread's workspace: a group of queries, and a chunk of rows. */
 typedef struct st_searcher {
     const st_part *part;
@@ -150,6 +178,7 @@ typedef struct st_searcher {
     double *errors;         /* the absolute part of each query's error bound */
     double relative;        /* the relative part of the bound */
     st_shortlist *lists;
+    st_query_role *roles;
     st_best *best;   /* shared with the search, or private in a tree and if several threads answer one query */
     st_wide *sorted; /* in a tree, space for 2 k rows */
     float *panels, *offsets;
@@ -164,6 +193,7 @@ typedef struct st_searcher {
     double *wide;              /* as many rows of doubles if rows are wide; otherwise one */
     void *packed;              /* a contiguous copy of one vector */
     double *query;             /* the current query, for exact sums */
+    double *rescaled;          /* for cosine, space for that query and one row */
     size_t taken;              /* its number in the search */
     st_first_pass *first_pass; /* NULL unless the part is coded */
     uint64_t coded_pairs;      /* its share of the search's */
@@ -222,6 +252,9 @@ double st_take_query(st_searcher *searcher, size_t query);
  */
 void st_compare_exactly(st_searcher *searcher, double squares, const uint32_t *numbers, size_t count, st_best *best);
 
+/* The squared norm of doubles. If it underflows, it is the least positive number, so that only a vector of zeros has the norm 0. */
+double st_squared_norm(const st_exact_kernels *exact, size_t cols, const double *vector);
+
 /* Inserts a row into `best` if that has fewer than k rows, or in place of its worst row if the new one is better. */
 void st_offer(st_best *best, size_t k, st_wide row);
 
@@ -230,18 +263,30 @@ void st_keep_row(st_searcher *searcher, st_wide row, st_best *best);
 
 /* per_query_rows.c ---------------------------------------------------------------------------------------------------------------- */
 
-/* Builds the per-query row lists, if any, for the queries from `first` on. Can return ST_E_MEMORY. */
+/* Prepares the per-query lists and masks, if any, for the queries from `first` on. Can return ST_E_MEMORY. */
 st_status st_own_rows_open(st_nearest_search *search, const st_nearest_options *options, int64_t first);
 void st_own_rows_close(st_nearest_search *search);
 
-/* Whether a query's own lists allow a row. */
+/* Whether a query's own lists and masks allow a row. */
 int st_is_own_row(const st_nearest_search *search, size_t query, int64_t row);
 
-/* Whether a query is restricted to so few rows that it visits them directly. */
-int st_is_listed(const st_nearest_search *search, size_t query);
+/* Keeps those of `count` shortlist entries of a part whose rows a query's own lists and masks allow, and returns their count. */
+size_t st_keep_own_entries(const st_part *part, size_t query, st_narrow *entries, size_t count);
 
-/* Compares a listed query with those of its rows that are in the part. */
-void st_search_listed(st_searcher *searcher, size_t query);
+/*
+ * Writes the numbers in the part of up to `most` rows of [*at, end) that all filters allow for a query, in ascending order, and returns
+ * their count. Advances *at. It may return 0 before the end. `most` is at most ST_MAX_DIRECT_ROWS.
+ */
+enum { ST_MAX_DIRECT_ROWS = 256 };
+size_t st_next_own_rows(const st_part *part, size_t query, int64_t *at, int64_t end, size_t most, uint32_t *numbers);
+
+/* direct_search.c ------------------------------------------------------------------------------------------------------------------ */
+
+/* Returns the role of the query that st_take_query loaded, by its elements. It is never ST_LISTED. */
+st_query_role st_role_of_query(const st_searcher *searcher);
+
+/* Searches rows [first, end) for a query that is not scanned. best is NULL in a radius search. */
+void st_search_directly(st_searcher *searcher, size_t query, st_query_role role, int64_t first, int64_t end, st_best *best);
 
 /* range_search.c ------------------------------------------------------------------------------------------------------------------ */
 
@@ -338,6 +383,9 @@ size_t st_max_few_queries(const st_nearest_search *search);
 
 /* Chooses the form of the query in searcher->query. */
 st_query_form st_form_of_query(const st_searcher *searcher);
+
+/* The absolute error that rounding a query of norm |q'| = length adds to its values. It is 0 unless the query may be rounded. */
+double st_rounded_query_error(const st_nearest_search *search, double length);
 
 /* Compares the chunk's unpacked rows with all queries of the group. */
 void st_search_few(st_searcher *searcher, size_t rows);

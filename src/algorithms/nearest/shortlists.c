@@ -159,6 +159,8 @@ void st_take_group(st_searcher *searcher, size_t first, size_t count) {
     searcher->first = first;
     searcher->count = count;
     searcher->relative = searcher->tree_scale = 0;
+    for (size_t query = 0; query < count; query++)
+        searcher->roles[query] = st_is_listed(search, st_query_number(searcher, query)) ? ST_LISTED : ST_SCANNED;
     if (search->request.metric == ST_NEAREST_HAMMING) return; /* its shortlists stay empty */
     searcher->query_scale = st_scale_of_group(searcher);
     for (size_t tile = 0; tile < tiles; tile++) {
@@ -166,12 +168,13 @@ void st_take_group(st_searcher *searcher, size_t first, size_t count) {
         for (size_t query = top; query < end; query++) {
             st_shortlist *list = &searcher->lists[query];
             const double length = prepare_query(searcher, query, searcher->queries + tile * height * search->cols + (query - top));
-            list->count = 0;
+            st_query_role *role = &searcher->roles[query];
+            if (*role == ST_SCANNED && !(length > 0)) *role = st_role_of_query(searcher); /* other queries need no second look */
+            list->count = list->checked = 0;
             list->room = part->capacity - ST_FILTER_COLS;
-            list->is_open = !isnan(length);
+            list->is_open = !isnan(length) && *role == ST_SCANNED;
             searcher->lengths[query] = part->is_for_few && search->request.metric == ST_NEAREST_L2 ? 0 : length;
-            searcher->errors[query] = 0;
-            if (st_is_listed(search, st_query_number(searcher, query))) list->is_open = 0;
+            searcher->errors[query] = part->is_for_few && list->is_open ? st_rounded_query_error(search, length) : 0;
             st_start_bound(searcher, query);
         }
     }
@@ -186,23 +189,18 @@ static double value_of(st_narrow entry) {
     return (double)value;
 }
 
-/* Drops the candidates that the query's own row lists exclude, because the bound must come from k rows that are allowed. */
+/* Drops the candidates that the query's own filters exclude, because the bound must come from k rows that are allowed. */
 static void drop_excluded(const st_searcher *searcher, size_t query, st_shortlist *list) {
-    const st_part *part = searcher->part;
-    size_t kept = 0;
-    if (part->search->own_search == NULL && part->search->own_leave_out == NULL) return;
-    for (size_t i = 0; i < list->count; i++) {
-        list->entries[kept] = list->entries[i];
-        kept += st_is_own_row(part->search, st_query_number(searcher, query), part->first + (uint32_t)list->entries[i]) ? 1 : 0;
-    }
-    list->count = kept;
+    if (!st_has_own_rows(searcher->part->search)) return;
+    list->checked +=
+        st_keep_own_entries(searcher->part, st_query_number(searcher, query), list->entries + list->checked, list->count - list->checked);
+    list->count = list->checked;
 }
 
 /* Lowers the query's bound by its k-th lowest approximate value, and drops the candidates beyond the new limit. Computes no exact sums. */
 static void drop_far(st_searcher *searcher, size_t query) {
     st_shortlist *list = &searcher->lists[query];
     const size_t k = searcher->part->search->k;
-    drop_excluded(searcher, query, list);
     if (searcher->part->search->is_within || list->count <= k) return;
     searcher->part->search->select(list->entries, list->count, k);
     const double bound = farthest(searcher, query, value_of(list->entries[k - 1]));
@@ -213,11 +211,12 @@ static void drop_far(st_searcher *searcher, size_t query) {
     size_t kept = entries[k - 1] < end ? k : 0; /* the first k stay, unless the bound comes from other rows */
     for (size_t i = kept, count = list->count; i < count; i++)
         if (entries[i] < end) entries[kept++] = entries[i];
-    list->count = kept;
+    list->count = list->checked = kept;
 }
 
 void st_settle_list(st_searcher *searcher, size_t query, st_searcher *with) {
     st_shortlist *list = &searcher->lists[query];
+    drop_excluded(searcher, query, list);
     drop_far(searcher, query);
     if (list->count == 0) return;
     /* Compact the entries to their 32-bit row numbers, in place. Each entry is read before it is overwritten. */
@@ -228,14 +227,18 @@ void st_settle_list(st_searcher *searcher, size_t query, st_searcher *with) {
     }
     const double squares = st_take_query(with, st_query_number(searcher, query));
     st_compare_exactly(with, squares, numbers, list->count, &searcher->best[query]);
-    list->count = 0;
+    list->count = list->checked = 0;
 }
 
 void st_tighten(void *user, st_shortlist *list) {
     st_searcher *searcher = user;
     const size_t query = (size_t)(list - searcher->lists), k = searcher->part->search->k;
+    const size_t roomy = k + (list->room - k) / 2; /* a list of up to so many candidates has room enough */
+    const int is_full = list->count > list->room;
+    drop_excluded(searcher, query, list);
+    if (is_full && list->count <= roomy) return; /* a selection would lower the limit too little to pay */
     drop_far(searcher, query);
-    if (!searcher->part->search->is_within && list->count <= k + (list->room - k) / 2) return;
+    if (!searcher->part->search->is_within && list->count <= roomy) return;
     searcher->has_ties = searcher->part->search->enough_copies != SIZE_MAX;
     st_settle_list(searcher, query, searcher);
     learn_from_best(searcher, query, &searcher->best[query]);
@@ -244,7 +247,7 @@ void st_tighten(void *user, st_shortlist *list) {
 
 void st_search_exactly(st_searcher *searcher, size_t query, size_t rows) {
     const int is_open = searcher->lists[query].is_open != 0;
-    if (st_is_listed(searcher->part->search, st_query_number(searcher, query))) return;
+    if (searcher->roles[query] != ST_SCANNED) return;
     const size_t count = is_open ? searcher->outlier_count : rows;
     if (count == 0) return;
     const double squares = st_take_query(searcher, st_query_number(searcher, query));

@@ -38,7 +38,7 @@ void st_settle_limit(st_searcher *searcher, size_t query);
 /* Makes room in a full shortlist of the searcher `user`. Rows that are too close to tell apart are compared exactly. */
 void st_tighten(void *user, st_shortlist *list);
 
-/* Compares a query exactly with the searcher's outliers, or with all `rows` of the chunk if its shortlist is closed. */
+/* Compares a query exactly with the searcher's outliers, or with all `rows` of the chunk if it is too large or small for tiles. */
 void st_search_exactly(st_searcher *searcher, size_t query, size_t rows);
 
 #endif

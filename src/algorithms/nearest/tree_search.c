@@ -133,7 +133,7 @@ static uint32_t prepare_query(st_packet *packet, size_t query) {
     st_shortlist *list = &packet->lists[query];
     (void)st_take_query(searcher, st_query_number(searcher, query));
 
-    list->count = 0;
+    list->count = list->checked = 0;
     list->room = search->k + (search->is_within ? ST_LEAF : search->k / 2 + SPARE_CANDIDATES);
     list->is_open = st_tree_coordinates(packet->tree, searcher->query, ST_TREE_MAX_QUERY, ST_LEAF, &packet->queries[0][query]);
 
@@ -184,28 +184,15 @@ static void traverse_packet(st_packet *packet, size_t count) {
             packet->work += (double)packet->tree->outliers * exact_cost(search);
 }
 
-/* A query with a NaN ties with all rows, so the lowest k are its result. */
-static void settle_nan_query(const tree_job *job, st_searcher *searcher, st_best *best) {
-    const st_nearest_search *search = searcher->part->search;
-    for (int64_t at = job->first_row; at < job->end_row && !st_is_stopped();) {
-        if (search->is_within || (best->count == search->k && (int64_t)best->rows[0].index < at)) return;
-        const size_t count = st_searched_rows(&search->searched, &at, job->end_row, search->filter->cols, searcher->rows);
-        for (size_t i = 0; i < count; i++) searcher->numbers[i] = (uint32_t)(searcher->rows[i] - searcher->part->first);
-        st_compare_exactly(searcher, 0, searcher->numbers, count, best);
-    }
-}
-
 static void settle_query(const tree_job *job, st_searcher *searcher, size_t query) {
     const st_shortlist *list = &searcher->lists[query];
     st_settle_list(searcher, query, searcher);
-    /* Outliers are in no leaf, and matter only if the limit reaches them. A list that is not open belongs to a query with a NaN. */
-    if ((list->is_open && list->limit < ST_TREE_OUTLIER_DISTANCE) || st_is_stopped()) return;
+    if (!list->is_open) return; /* the query has a NaN, and so no neighbors */
+    /* Outliers are in no leaf, and matter only if the limit reaches them. */
+    if (list->limit < ST_TREE_OUTLIER_DISTANCE || st_is_stopped()) return;
 
     (void)st_take_query(searcher, st_query_number(searcher, query));
-    if (list->is_open)
-        st_compare_exactly(searcher, 0, job->tree.numbers + job->tree.rows, job->tree.outliers, &searcher->best[query]);
-    else
-        settle_nan_query(job, searcher, &searcher->best[query]);
+    st_compare_exactly(searcher, 0, job->tree.numbers + job->tree.rows, job->tree.outliers, &searcher->best[query]);
 }
 
 /* ---- Groups, batches and blocks ---- */
@@ -430,9 +417,9 @@ static forecast compare_costs(const tree_job *job, size_t rows) {
 
 int st_search_by_tree(const st_part *rows, st_status *status) {
     const st_nearest_search *search = rows->search;
-    /* Reading a list of rows for each query costs about as much as scanning them. */
-    if (!st_may_use_tree(&search->request, rows->end - rows->first) || search->k == 0 || search->own_search != NULL) return 0;
-    if (search->filter->traverse == NULL) return 0;
+    if (!st_may_use_tree(&search->request, rows->end - rows->first) || search->k == 0 || search->filter->traverse == NULL) return 0;
+    /* Reading a list of rows or a mask for each query costs about as much as scanning them. */
+    if (search->own_search != NULL || search->mask_count > 0) return 0;
 
     const size_t count = st_count_searched(rows);
     tree_job job = {.workspace.part = *rows, .unresolved = st_unresolved_share(rows)};

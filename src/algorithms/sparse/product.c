@@ -7,7 +7,9 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/overlap.h"
 #include "base/resources.h"
+#include "base/struct_size.h"
 #include "engine/default_context.h"
 #include "engine/scratch.h"
 #include "sparse/csr.h"
@@ -67,14 +69,21 @@ static st_status multiply(st_context *context, st_product *product) {
     const uint64_t capacity =
         (uint64_t)(product->max_listed > 2 * kept ? product->max_listed : 2 * kept) + 2 * (uint64_t)ST_PRODUCT_PADDING;
     const uint64_t sums = in_cache_lines((uint64_t)(cols + ST_PRODUCT_PADDING) * size), keys = in_cache_lines(capacity * size);
-    const uint64_t per_worker = sums + 2 * keys + in_cache_lines(capacity * sizeof(st_wide));
+    const uint64_t search_marks = st_needs_marks(&product->search, 0) ? in_cache_lines((uint64_t)cols + 1) : 0;
+    const uint64_t leave_out_marks = st_needs_marks(&product->leave_out, 1) ? in_cache_lines((uint64_t)cols + 1) : 0;
+    const uint64_t before_marks = sums + 2 * keys + in_cache_lines(capacity * sizeof(st_wide));
+    const uint64_t per_worker = before_marks + search_marks + leave_out_marks;
     const uint64_t bytes = (per_worker + sizeof(st_product_scratch)) * (uint64_t)workers + 63;
     st_product_scratch *scratch = bytes < SIZE_MAX / 2 ? st_scratch_acquire(context, (size_t)bytes) : NULL;
     if (scratch == NULL) return st_fail(ST_E_MEMORY, "no memory for %llu bytes of scratch per thread", (unsigned long long)per_worker);
     char *memory = (char *)(scratch + workers);
     memory += (0 - (uintptr_t)memory) % 64;
-    for (int32_t i = 0; i < workers; i++, memory += per_worker)
-        scratch[i] = (st_product_scratch){memory, memory + sums, memory + sums + keys, (void *)(memory + sums + 2 * keys), 0};
+    for (int32_t i = 0; i < workers; i++, memory += per_worker) {
+        scratch[i] = (st_product_scratch){
+            .sums = memory, .keys = memory + sums, .columns = memory + sums + keys, .entries = (void *)(memory + sums + 2 * keys)};
+        if (search_marks > 0) scratch[i].marks[0] = (uint8_t *)memory + before_marks;
+        if (leave_out_marks > 0) scratch[i].marks[1] = (uint8_t *)memory + before_marks + search_marks;
+    }
 
     job all = {product, product->b.dtype == ST_F32 ? kernels->f32 : kernels->f64, scratch, rows / workers / ITEMS_PER_THREAD + 1, 0};
     const int is_done = st_pool_run_stoppable(resources->pool, workers, (rows - 1) / all.rows_per_item + 1, run_item, &all);
@@ -98,17 +107,39 @@ static int64_t renumber_columns(const st_csr *b, st_wide *entries, void *indices
     return used;
 }
 
+/* Writes a filter's list in the new numbers, with -1 for the columns that b does not use, and makes the filter use it. */
+static void renumber_filter(const st_wide *entries, int64_t used, st_column_filter *filter, int64_t *columns) {
+    if (filter->columns == NULL) return;
+    for (int64_t i = 0; i < filter->count; i++) {
+        const uint64_t column = (uint64_t)filter->columns[i];
+        int64_t low = 0;
+        for (int64_t high = used; low < high;) {
+            const int64_t middle = low + (high - low) / 2;
+            if (entries[middle].key < column)
+                low = middle + 1;
+            else
+                high = middle;
+        }
+        columns[i] = low < used && entries[low].key == column ? low : -1;
+    }
+    filter->columns = columns;
+}
+
 /* For a b with far more columns than entries, such as hashed ids, whose accumulator would be larger than the input. */
 static st_status multiply_renumbered(st_context *context, st_product *product) {
     const st_host *host = &st_resources_of(context)->host;
     st_csr *b = &product->b;
     st_status status = st_csr_check_entries(b, "b", 0);
     if (status != ST_OK) return status;
-    const uint64_t bytes = (uint64_t)(b->stored + 1) * (sizeof(st_wide) + sizeof(int64_t));
+    const uint64_t listed = (uint64_t)product->search.count + (uint64_t)product->leave_out.count;
+    const uint64_t bytes = (uint64_t)(b->stored + 1) * (sizeof(st_wide) + sizeof(int64_t)) + listed * sizeof(int64_t);
     st_wide *entries = bytes < SIZE_MAX / 2 ? st_allocate(host, (size_t)bytes) : NULL;
     if (entries == NULL) return st_fail(ST_E_MEMORY, "no memory to renumber the columns of b's %lld entries", (long long)b->stored);
     b->cols = renumber_columns(b, entries, entries + b->stored);
     b->indices = entries + b->stored;
+    int64_t *lists = (int64_t *)(void *)(entries + b->stored) + b->stored;
+    renumber_filter(entries, b->cols, &product->search, lists);
+    renumber_filter(entries, b->cols, &product->leave_out, lists + product->search.count);
     status = multiply(context, product);
     for (int64_t i = 0; status == ST_OK && !st_is_stopped() && i < product->a.rows; i++)
         for (int64_t *column = product->columns + i * product->k, j = 0; j < product->k && column[j] >= 0; j++)
@@ -133,14 +164,66 @@ static st_status check_product(const st_csr *a, const st_csr *b, int64_t k, doub
     return status == ST_OK ? st_csr_check_outputs(b, count, values, columns) : status;
 }
 
+static st_status check_list(const st_column_filter *filter, const char *name, int64_t rows, int64_t cols) {
+    for (int64_t i = 0; i < filter->count; i++)
+        if (filter->columns[i] < 0 || filter->columns[i] >= cols)
+            return st_fail(ST_E_ARGUMENT, "%s[%lld] is %lld; columns are numbered from 0 to %lld", name, (long long)i,
+                           (long long)filter->columns[i], (long long)cols - 1);
+    for (int64_t row = 0, start = 0; filter->ends != NULL && row < rows; start = filter->ends[row++])
+        if (filter->ends[row] < start || filter->ends[row] > filter->count)
+            return st_fail(ST_E_ARGUMENT, "%s.ends[%lld] is %lld; it must be between %lld and %lld", name, (long long)row,
+                           (long long)filter->ends[row], (long long)start, (long long)filter->count);
+    return ST_OK;
+}
+
+static st_status check_filter(const st_product *product, const st_column_filter *filter, const char *name) {
+    const int64_t rows = product->a.rows, cols = product->b.cols;
+    int64_t mask_bytes, list_bytes;
+    if (filter->columns == NULL && (filter->count != 0 || filter->ends != NULL))
+        return st_fail(ST_E_ARGUMENT, "%s has a count or ends, but its columns are NULL", name);
+    if (filter->columns != NULL && filter->mask != NULL) return st_fail(ST_E_ARGUMENT, "%s has columns and a mask; give one of them", name);
+    if (filter->count < 0 || !st_multiply_i64(filter->count, sizeof *filter->columns, &list_bytes))
+        return st_fail(ST_E_ARGUMENT, "%s.count is %lld, which is impossible", name, (long long)filter->count);
+    if ((filter->mask_stride != 0 && filter->mask_stride != cols) || !st_multiply_i64(rows, filter->mask_stride, &mask_bytes))
+        return st_fail(ST_E_ARGUMENT, "%s.mask_stride is %lld; use 0, or b's %lld columns", name, (long long)filter->mask_stride,
+                       (long long)cols);
+
+    st_piece pieces[] = {{.name = "values"}, {.name = "columns"}, {.name = name}, {.name = name}};
+    (void)st_range_of(product->values, 0, rows * product->k * st_dtype_size(product->a.dtype), &pieces[0].range);
+    (void)st_range_of(product->columns, 0, rows * product->k * (int64_t)sizeof *product->columns, &pieces[1].range);
+    if (filter->mask != NULL) (void)st_range_of(filter->mask, 0, filter->mask_stride == 0 ? cols : mask_bytes, &pieces[2].range);
+    if (filter->columns != NULL) (void)st_range_of(filter->columns, 0, list_bytes, &pieces[2].range);
+    if (filter->ends != NULL) (void)st_range_of(filter->ends, 0, rows * (int64_t)sizeof *filter->ends, &pieces[3].range);
+    const st_status status = st_check_apart(pieces, 2, 4);
+    return status == ST_OK && filter->columns != NULL ? check_list(filter, name, rows, cols) : status;
+}
+
+static st_status read_filters(const st_product_filters *filters, st_product *product) {
+    if (ST_CHECK_SIZE(st_product_filters, filters, "filters") != ST_OK) return ST_E_ARGUMENT;
+    product->search = filters->search;
+    product->leave_out = filters->leave_out;
+    const st_status status = check_filter(product, &product->search, "search");
+    return status == ST_OK ? check_filter(product, &product->leave_out, "leave_out") : status;
+}
+
 st_status st_sparse_product_topk(st_context *context, const st_csr *a, const st_csr *b, int64_t k, double threshold, void *values,
                                  int64_t *columns) {
     ST_PLAIN_FLOATS;
+    return st_sparse_product_topk_with(context, a, b, k, threshold, NULL, values, columns);
+}
+
+st_status st_sparse_product_topk_with(st_context *context, const st_csr *a, const st_csr *b, int64_t k, double threshold,
+                                      const st_product_filters *filters, void *values, int64_t *columns) {
+    ST_PLAIN_FLOATS;
     context = st_context_or_default(context);
-    const st_status status = check_product(a, b, k, threshold, values, columns);
-    if (status != ST_OK || a->rows == 0 || k == 0) return status;
+    st_status status = check_product(a, b, k, threshold, values, columns);
+    if (status != ST_OK) return status;
     st_product product = {.a = *a, .b = *b, .k = k, .threshold = threshold, .values = values, .columns = columns};
-    const int is_mostly_unused = b->cols > (1 << 20) && b->cols / 4 > b->stored;
+    if (filters != NULL) status = read_filters(filters, &product);
+    if (status != ST_OK || a->rows == 0 || k == 0) return status;
+
+    const int has_mask = product.search.mask != NULL || product.leave_out.mask != NULL; /* whose columns keep their numbers */
+    const int is_mostly_unused = b->cols > (1 << 20) && b->cols / 4 > b->stored && !has_mask;
     st_stoppable call;
     st_stoppable_begin(&call, &st_resources_of(context)->stops);
     return st_stoppable_end(&call, is_mostly_unused ? multiply_renumbered(context, &product) : multiply(context, &product));

@@ -5,6 +5,8 @@
  * A row of the product is summed in a dense accumulator (Gustavson's algorithm). An absent entry holds -0, which no sum can be, because
  * each term gets +0 added first. A row with few terms also lists their columns, and visits only those. Any other row scans the whole
  * accumulator against a running bound. Both leave the accumulator cleared.
+ *
+ * A filter makes the entries that it excludes absent again, after the sums and before the selection.
  */
 #ifndef ST_SPARSE_PRODUCT_KERNELS_H
 #define ST_SPARSE_PRODUCT_KERNELS_H
@@ -19,7 +21,8 @@ typedef struct st_product {
     st_csr a, b;
     int64_t k;
     double threshold;
-    int64_t max_listed; /* a row with at most this many terms lists their columns */
+    st_column_filter search, leave_out; /* the kernels ignore listed columns that are out of range */
+    int64_t max_listed;                 /* a row with at most this many terms lists their columns */
     void *values;
     int64_t *columns;
 } st_product;
@@ -29,8 +32,14 @@ typedef struct st_product_scratch {
     void *sums;           /* the accumulator, aligned to 64 bytes */
     void *keys, *columns; /* of the candidates; signed integers as wide as the dtype */
     st_wide *entries;
-    int is_cleared; /* 0 at first */
+    uint8_t *marks[2]; /* b.cols bytes each, which turn the lists of search and leave_out into masks; NULL unless needed */
+    int is_cleared;    /* 0 at first */
 } st_product_scratch;
+
+/* A row's own leave_out list clears its entries one by one. Other lists could be far longer than a row's terms, or keep entries. */
+static inline int st_needs_marks(const st_column_filter *filter, int excludes) {
+    return filter->columns != NULL && (filter->ends == NULL || !excludes);
+}
 
 /* Writes the results of rows [first, end). Returns 0 if it met an invalid offset or column; the accumulator is then not cleared. */
 typedef int st_product_kernel(const st_product *product, st_product_scratch *scratch, int64_t first, int64_t end);

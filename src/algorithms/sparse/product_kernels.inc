@@ -49,6 +49,29 @@ INLINE int64_t count_terms(const st_product *product, int is_64_bit, size_t size
     return terms;
 }
 
+/* Gets the range of a row's list in filter->columns. It is empty if another thread has made the ends invalid. */
+INLINE void read_list(const st_column_filter *filter, int64_t row, int64_t *start, int64_t *end) {
+    *start = filter->ends != NULL && row > 0 ? filter->ends[row - 1] : 0;
+    *end = filter->ends != NULL ? filter->ends[row] : filter->count;
+    if (*start < 0 || *end > filter->count) *start = *end = 0;
+}
+
+static void mark_list(const st_column_filter *filter, int64_t row, int64_t cols, uint8_t mark, uint8_t *marks) {
+    int64_t start, end;
+    read_list(filter, row, &start, &end);
+    for (int64_t i = start; i < end; i++) {
+        const int64_t column = filter->columns[i];
+        if ((uint64_t)column < (uint64_t)cols) marks[column] = mark;
+    }
+}
+
+/* Clears the marks, and sets those of a list that all rows share. marks may be NULL. */
+static void start_marks(const st_column_filter *filter, int64_t cols, uint8_t *marks) {
+    if (marks == NULL) return;
+    memset(marks, 0, (size_t)cols);
+    if (filter->ends == NULL) mark_list(filter, 0, cols, 1, marks);
+}
+
 #define NAME(name) name##_f32
 #define REAL float
 #define KEY int32_t

@@ -25,6 +25,48 @@ INLINE int64_t NAME(accumulate)(const st_product *product, int is_64_bit, int64_
     return terms;
 }
 
+/* Makes the entries absent that a mask excludes: among the `terms` listed columns, or among all if `listed` is NULL. */
+static void NAME(apply_mask)(const uint8_t *restrict mask, int excludes, int64_t cols, const KEY *listed, int64_t terms,
+                             REAL *restrict sums) {
+    if (listed == NULL) {
+        for (int64_t column = 0; column < cols; column++) sums[column] = (mask[column] != 0) == excludes ? ABSENT : sums[column];
+        return;
+    }
+    for (int64_t i = 0; i < terms; i++) {
+        const REAL choices[] = {sums[listed[i]], ABSENT}; /* a branch would often be mispredicted */
+        sums[listed[i]] = choices[(mask[listed[i]] != 0) == excludes];
+    }
+}
+
+/* The same for either filter of a row. */
+static void NAME(apply_filter)(const st_product *product, const st_product_scratch *scratch, int excludes, int64_t row, const KEY *listed,
+                               int64_t terms) {
+    const st_column_filter *filter = excludes ? &product->leave_out : &product->search;
+    const int64_t cols = product->b.cols;
+    uint8_t *marks = scratch->marks[excludes];
+    REAL *sums = scratch->sums;
+    if (filter->mask != NULL) {
+        NAME(apply_mask)(filter->mask + row * filter->mask_stride, excludes, cols, listed, terms, sums);
+    } else if (marks != NULL) {
+        if (filter->ends != NULL) mark_list(filter, row, cols, 1, marks);
+        NAME(apply_mask)(marks, excludes, cols, listed, terms, sums);
+        if (filter->ends != NULL) mark_list(filter, row, cols, 0, marks);
+    } else {
+        int64_t start, end;
+        read_list(filter, row, &start, &end);
+        for (int64_t i = start; i < end; i++) {
+            const int64_t column = filter->columns[i];
+            if ((uint64_t)column < (uint64_t)cols) sums[column] = ABSENT;
+        }
+    }
+}
+
+INLINE void NAME(apply_filters)(const st_product *product, const st_product_scratch *scratch, int64_t row, const KEY *listed,
+                                int64_t terms) {
+    if (product->search.columns != NULL || product->search.mask != NULL) NAME(apply_filter)(product, scratch, 0, row, listed, terms);
+    if (product->leave_out.columns != NULL || product->leave_out.mask != NULL) NAME(apply_filter)(product, scratch, 1, row, listed, terms);
+}
+
 /* Turns the listed columns into candidates with keys above `bound`. A repeated column is absent the second time. */
 INLINE int64_t NAME(collect_listed)(const st_product_scratch *scratch, int64_t terms, KEY bound) {
     REAL *sums = scratch->sums;
@@ -81,9 +123,11 @@ INLINE int NAME(row)(const st_product *product, int is_64_bit, const st_product_
     if (terms < 0) return 0;
     if (terms <= product->max_listed) {
         if ((terms = NAME(accumulate)(product, is_64_bit, start, end, scratch->sums, scratch->columns, 1)) < 0) return 0;
+        NAME(apply_filters)(product, scratch, row, columns, terms);
         count = NAME(collect_listed)(scratch, terms, bound);
     } else {
         if (NAME(accumulate)(product, is_64_bit, start, end, scratch->sums, NULL, 0) < 0) return 0;
+        NAME(apply_filters)(product, scratch, row, NULL, 0);
         count = NAME(collect_all)(scratch, product->b.cols, k, bound);
     }
     count = NAME(keep_best)(scratch, count, k);
@@ -96,8 +140,11 @@ INLINE int NAME(row)(const st_product *product, int is_64_bit, const st_product_
 
 static int NAME(rows)(const st_product *product, st_product_scratch *scratch, int64_t first, int64_t end) {
     const KEY bound = product->threshold == -(double)INFINITY ? KEY_MIN : NAME(key_of)((REAL)product->threshold + (REAL)0);
-    if (!scratch->is_cleared)
+    if (!scratch->is_cleared) {
         for (int64_t i = 0; i < product->b.cols + ST_PRODUCT_PADDING; i++) ((REAL *)scratch->sums)[i] = ABSENT;
+        start_marks(&product->search, product->b.cols, scratch->marks[0]);
+        start_marks(&product->leave_out, product->b.cols, scratch->marks[1]);
+    }
     scratch->is_cleared = 1;
     for (int64_t row = first; row < end && scratch->is_cleared && !st_is_stopped(); row++)
         scratch->is_cleared =

@@ -118,13 +118,13 @@ st_status st_gpu_nearest(st_context *context, const char *device, const st_neare
     int64_t count = 0;
     st_status status = st_nearest_check_with(request, options, ST_NEAREST_WHOLE, queries, "queries", resources->threads, &arguments.request,
                                              &arguments.options);
-    const st_nearest_arrays arrays = {queries, database, NULL, indices, values, arguments.options.query_dtype};
+    const st_nearest_arrays arrays = {queries, database, indices, values};
     st_device_rows rows = {resources, NULL, own->metric, own->dtype, own->cols, own->row_stride, own->col_stride};
     if (status == ST_OK) status = st_nearest_check_rows(own, own->rows, database, "database");
-    if (status == ST_OK) status = st_nearest_check_apart(own, ST_NEAREST_WHOLE, &arrays);
+    if (status == ST_OK) status = st_nearest_check_apart(own, &arguments.options, &arrays);
     if (status == ST_OK) status = open_device(context, device, own->metric, &rows.device);
     if (status != ST_OK) return status;
-    if (own->queries == 0 || own->rows == 0 || own->k == 0)
+    if (own->queries == 0 || own->rows == 0 || own->k == 0 || st_has_mask(&arguments.options) || arguments.options.is_product)
         status = st_nearest_with(context, request, options, queries, database, indices, values);
     else
         status = upload_and_search(context, &rows, &arguments, &arrays, &count);

@@ -3,7 +3,6 @@
 import copy
 import json
 import threading
-import types
 
 import numpy as np
 import pytest
@@ -18,12 +17,13 @@ def assert_same(found, wanted):
     np.testing.assert_array_equal(found[1], wanted[1])
 
 
-def test_lists_make_a_float32_index():
+@pytest.mark.parametrize("dtype", ["float64", "float32"])
+def test_an_index_of_lists(dtype):
     rows = json.loads(json.dumps((VECTORS.astype("float64") / 3).tolist()))
-    index = st.Index(rows[:200])
+    index = st.Index(rows[:200] if dtype == "float64" else list(np.array(rows[:200], dtype)))
     assert index.add(rows[200]).tolist() == [200] and index.add(tuple(map(tuple, rows[201:]))).dtype == "int64"
-    assert index.add([]).tolist() == [] and "float32" in repr(index)
-    array = np.array(rows, "float32")
+    assert index.add([]).tolist() == [] and dtype in repr(index)
+    array = np.array(rows, dtype)
     assert_same(index.search(rows[:4], 3), st.nearest(array[:4], array, 3))
     assert_same(index.search(list(array[:4]), 3), st.nearest(array[:4], array, 3))
     found = index.search(rows[5], 1)
@@ -38,7 +38,6 @@ def test_lists_keep_the_precision_of_a_wide_index():
 
 
 @pytest.mark.parametrize("dtype", ["float16", "float32", "float64"])
-@pytest.mark.filterwarnings("ignore::spiraltorch.PrecisionWarning")
 def test_vectors_are_rounded_to_the_dtype_of_the_index(dtype):
     halves = np.arange(0x7c00, dtype="uint16").view("float16").astype("float64")
     ties = (halves[1:] + halves[:-1]) / 2
@@ -75,7 +74,7 @@ def test_a_number_that_the_dtype_cannot_hold(dtype, held, not_held):
     (["12", "34"], TypeError, "not a list of numbers"),
     ([[[1]]], TypeError, "not a list of numbers"),
     ([[]], ValueError, "is empty"),
-    ([[0, 1], [float("inf"), 1e39]], ValueError, "in vector 1 is too large for float32"),
+    ([[0, 1], [0.5, 10**400]], ValueError, "vector 1 is not a list of numbers"),
 ])
 def test_malformed_lists(vectors, error, words):
     with pytest.raises(error, match=words):
@@ -171,17 +170,10 @@ def test_misused_filters():
             call()
 
 
-def csr_of(mask, **changes):
-    """The attributes of SciPy's csr_array that are read."""
-    members = {"indptr": np.r_[0, mask.sum(1).cumsum()].astype("int32"), "indices": mask.nonzero()[1].astype("int32"),
-               "shape": mask.shape, "format": "csr", "tocsr": None}
-    return types.SimpleNamespace(**{**members, **changes})
-
-
 @pytest.mark.parametrize("count", [1, 5, 60])
-@pytest.mark.parametrize("make", ["plain", "csr_matrix", "csr_array"])
+@pytest.mark.parametrize("make", ["csr_matrix", "csr_array"])
 def test_a_csr_matrix_has_one_list_per_query(count, make):
-    make = csr_of if make == "plain" else getattr(pytest.importorskip("scipy.sparse"), make)
+    make = getattr(pytest.importorskip("scipy.sparse"), make)
     queries, seen = VECTORS[:count], np.random.default_rng(9).random((count, 300)) < 0.4
     seen[-1] = count == 1 and seen[-1]
     for name in ("search", "leave_out"):
@@ -194,27 +186,6 @@ def test_a_csr_matrix_has_one_list_per_query(count, make):
     wanted = st.nearest(queries, VECTORS, 6, "dot", search=range(20, 300), leave_out=seen)
     assert_same(index.search(queries, 6, leave_out=make(seen)), wanted)
     assert_same(index.search(queries, 6, search=index.filter(ids), leave_out=make(seen)), wanted)
-
-
-SEEN = np.eye(2, 300, dtype=bool)
-
-
-@pytest.mark.parametrize(("matrix", "error", "words"), [
-    (csr_of(SEEN, format="csc"), TypeError, r"format 'csc'; give leave_out.tocsr\(\)"),
-    (csr_of(SEEN[:1]), ValueError, "got 1 lists; expected one for each query"),
-    (csr_of(SEEN[:, :7]), ValueError, "has 7 columns; expected 300"),
-    (csr_of(SEEN, indptr=np.array([0, 2, 1])), ValueError, "indptr"),
-    (csr_of(SEEN, indptr=np.array([0, 1, 3])), ValueError, "indptr"),
-    (csr_of(SEEN, indices=np.array([0, 300])), ValueError, "is 300"),
-])
-def test_malformed_sparse_matrices(matrix, error, words):
-    with pytest.raises(error, match=words):
-        st.nearest(VECTORS[:2], VECTORS, 1, leave_out=matrix)
-
-
-def test_sparse_matrices_need_integer_ids():
-    with pytest.raises(TypeError, match="ids of this index are text"):
-        st.Index(VECTORS[:2], ["a", "b"]).search(VECTORS[:2], leave_out=csr_of(SEEN))
 
 
 @pytest.mark.parametrize("name", ["search", "leave_out"])
@@ -252,24 +223,3 @@ def test_nearest_and_within_take_lists():
     assert st.nearest([-1], np.array([[0], [127]], "int8"), 2, "hamming").values.tolist() == [1, 8]
     with pytest.raises(ValueError, match="database: vector 1 has 1 numbers"):
         st.nearest([0, 0], [[1, 2], [3]], 1)
-
-
-MASK = np.array([[0, 0, 1, 0], [0, 0, 0, 1]])
-POINTS = np.eye(4, dtype="float32")
-FILTERED = {
-    "nearest": lambda rows: st.nearest(POINTS[:2], POINTS, 4, leave_out=rows).indices,
-    "within": lambda rows: st.within(POINTS[:2], POINTS, 9, search=rows).indices,
-    "index": lambda rows: st.Index(POINTS).search(POINTS[:2], 4, leave_out=rows).ids,
-    "candidates": lambda rows: st.candidates(POINTS[:2], leave_out=rows).tokens,
-}
-
-
-@pytest.mark.filterwarnings("error")
-@pytest.mark.parametrize("name", FILTERED)
-def test_a_mask_of_integers_warns(name):
-    wanted = FILTERED[name]([0, 1])
-    FILTERED[name]([[0, 1, 1, 2], [0, 1, 1, 0]])
-    for mask in (MASK, MASK.astype("uint8"), MASK.tolist(), MASK[0]):
-        with pytest.warns(UserWarning, match="looks like a mask.*for a mask, pass") as caught:
-            np.testing.assert_array_equal(FILTERED[name](mask), wanted)
-        assert caught[0].filename == __file__

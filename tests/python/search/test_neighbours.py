@@ -102,17 +102,20 @@ def test_doubles_keep_all_their_digits():
                 with np.errstate(all="ignore"):
                     # in the order in which the sums are defined
                     terms = {"l2": lambda q, x: (q - x) ** 2, "dot": np.multiply, "cosine": np.multiply}[metric]
-                    parts = [sum(terms(queries[:, None, c], database[None, :, c]) for c in range(lane, 12, 8)) for lane in range(8)]
+                    factor = 2.0 ** -np.frexp(database.max())[1] if metric == "cosine" else 1  # a power of two changes no cosine's bits
+                    first, second = queries * factor, database * factor
+                    parts = [sum(terms(first[:, None, c], second[None, :, c]) for c in range(lane, 12, 8)) for lane in range(8)]
                     sums = ((parts[0] + parts[4]) + (parts[2] + parts[6])) + ((parts[1] + parts[5]) + (parts[3] + parts[7]))
                     if metric == "cosine":
-                        squares = [[sum(x[:, c] ** 2 for c in range(lane, 12, 8)) for lane in range(8)] for x in (queries, database)]
+                        squares = [[sum(x[:, c] ** 2 for c in range(lane, 12, 8)) for lane in range(8)] for x in (first, second)]
                         ours, theirs = (((p[0] + p[4]) + (p[2] + p[6])) + ((p[1] + p[5]) + (p[3] + p[7])) for p in squares)
                         product = ours[:, None] * theirs[None]
                         sums = np.where((ours[:, None] == 0) | (theirs[None] == 0), 0, sums / np.sqrt(product))
                 order = np.argsort(sums if metric == "l2" else -sums, axis=1, kind="stable")[:, :7]
                 values, indices = st.nearest(queries, database, 7, metric)
-                assert (indices == order).all(), (scale, offset, metric, len(queries))
-                np.testing.assert_array_equal(values, np.take_along_axis(sums, order, 1))
+                expected = np.take_along_axis(sums, order, 1)
+                assert (indices == np.where(np.isnan(expected), -1, order)).all(), (scale, offset, metric, len(queries))
+                np.testing.assert_array_equal(values, expected)
 
 
 def test_lists_for_each_query():
@@ -184,7 +187,74 @@ def test_shards_merge_to_the_whole(metric):
     assert merged.indices.tolist() == st.nearest(rows[2], rows, 4, metric).indices.tolist()
 
 
-@pytest.mark.parametrize("length", [1e-75, 1e75])
-def test_cosine_at_the_ends_of_its_range(length):
-    rows = np.array([[0.6, 0.8], [1, 0]]) * length
-    assert st.nearest(rows[0], rows, 2, "cosine").values.tolist() == pytest.approx([1, 0.6], rel=1e-15)
+@pytest.mark.parametrize("count", [1, 5, 300])
+def test_cosines_are_right_at_any_scale(count):
+    random = np.random.default_rng(9)
+    queries, rows = random.normal(size=(count, 32)), random.normal(size=(3000, 32))
+    rows[::50] = 0
+    wanted = st.nearest(queries, rows, 3, "cosine")
+    for exponents in ([0, -1000], [-600, -530, -270, 0, 270, 520, 1000]):
+        first, second = (np.ldexp(x, random.choice(exponents, (len(x), 1))) for x in (queries, rows))
+        for found in (st.nearest(first, second, 3, "cosine"), st.Index(second, metric="cosine").search(first, 3),
+                      st.Index(second, metric="cosine").search(queries, 3), st.nearest(queries, second, 3, "cosine")):
+            np.testing.assert_array_equal(found[1], wanted.indices)
+            np.testing.assert_array_equal(found[0], wanted.values)
+
+
+def test_a_cosine_with_a_gradient_is_right_at_any_scale():
+    for dtype, scale in (("float64", 1e200), ("float64", 1e-200), ("float32", 1e30), ("float32", 1e-30)):
+        rows = st.tensor(np.array([[0, scale], [3 * scale, 4 * scale]], dtype), requires_grad=True)
+        assert st.nearest(st.tensor(np.array([scale, 0], dtype)), rows, 2, "cosine").values.tolist() == pytest.approx([0.6, 0])
+
+
+def test_the_cosine_of_nan_with_zeros_is_nan():
+    found = st.nearest([[np.nan, 1.0], [0.0, 0.0]], [[0.0, 0.0], [np.nan, 0.0]], 2, "cosine")
+    assert found.indices.tolist() == [[-1, -1], [0, -1]]
+
+
+@pytest.mark.parametrize("metric", ["l2", "dot", "cosine"])
+@pytest.mark.parametrize(("count", "rows"), [(1, 9000), (3, 9000), (40, 9000), (300, 30)])
+def test_queries_of_zeros_or_nan(metric, count, rows):
+    random = np.random.default_rng(10)
+    database = random.integers(1, 9, (rows, 32)).astype("float32")
+    database[[0, 3], 5], database[4, 0] = np.nan, np.inf
+    for kinds in ([0], [np.nan], [0, 1, np.nan]):
+        queries = database[-1] * np.resize(kinds, (count, 1)).astype("float32")
+        with np.errstate(invalid="ignore"):
+            keys = reference(queries, database, "l2" if metric == "l2" else "dot")
+            if metric == "cosine":
+                keys = np.where(queries.any(1)[:, None], keys / np.sqrt((database.astype(float) ** 2).sum(1)), keys)
+        keys[:, 2] = np.nan
+        order = np.argsort(keys, axis=1, kind="stable")[:, :4]
+        wanted = np.where(np.isnan(np.take_along_axis(keys, order, 1)), -1, order)
+        index = st.Index(database[:20], metric=metric)
+        index.add(database[20:])
+        np.testing.assert_array_equal(st.nearest(queries, database, 4, metric, leave_out=[2]).indices, wanted)
+        np.testing.assert_array_equal(index.search(queries, 4, leave_out=[2]).ids, wanted)
+        np.testing.assert_array_equal(index.search(queries, 1, leave_out=[2]).ids, wanted[:, :1])
+
+
+def test_zeros_within_a_radius():
+    database = np.array([[1.0, 0], [np.nan, 0], [0, 0]])
+    for metric in ("dot", "cosine"):
+        assert st.within([0, 0], database, 0, metric).indices.tolist() == [0, 2]
+        assert st.within([[0, 0], [np.nan, 0]], database, 1e-9, metric).counts.tolist() == [0, 0]
+
+
+@pytest.mark.parametrize(("count", "rows"), [(1, 5000), (40, 5000), (300, 30)])
+def test_a_product_keeps_nan_and_ranks_zeros_by_its_bias(count, rows):
+    weights = np.ones((rows, 8))
+    weights[1] = np.nan
+    found = st.product_topk(np.full((count, 8), np.nan), weights, 2, leave_out=[0])
+    assert (found.indices == [1, 2]).all() and np.isnan(found.values).all()
+    assert (st.product_topk(np.zeros((count, 8)), weights, 2).indices == [0, 2]).all()
+    assert (st.product_topk(np.zeros((count, 8)), weights, rows).indices[:, -1] == 1).all()
+    assert (st.product_topk(np.zeros((count, 8)), weights, 1, np.arange(float(rows))).indices == rows - 1).all()
+
+
+def test_a_point_with_nan_spoils_no_other_gradient():
+    queries, database = (st.tensor([[np.nan], [value]], requires_grad=True) for value in (1.0, 3.0))
+    found = st.nearest(queries, database, 2)
+    found.values[1, 0].backward()
+    assert found.indices.tolist() == [[-1, -1], [1, -1]]
+    assert queries.grad.tolist() == [[0], [-4]] and database.grad.tolist() == [[0], [4]]

@@ -1,14 +1,11 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""A search converts 64-bit integers exactly or raises, and an index warns when float32 is too coarse."""
+"""A search converts 64-bit integers exactly or raises, and an index rounds only to a dtype that its user chose."""
 import array
-import pickle
-import warnings
 
 import numpy as np
 import pytest
 
 import spiraltorch as st
-from spiraltorch._search.precision import is_float32_too_coarse
 
 DATES = [[2460000.50], [2460000.55], [2460000.60]]
 
@@ -154,59 +151,55 @@ def test_hamming_takes_no_64_bit_integers():
             call(np.zeros(8, "i8"))
 
 
-def test_lists_that_float32_moves_warn_at_the_callers_line():
-    with pytest.warns(st.PrecisionWarning, match="vectors: .* from a float64 array") as caught:
-        assert st.Index(DATES).dtype == "float32"
-    assert [each.filename for each in caught] == [__file__]
-    assert type(pickle.loads(pickle.dumps(caught[0].message))) is st.PrecisionWarning
+@pytest.mark.parametrize("container", [list, lambda rows: [np.array(row) for row in rows], st.tensor],
+                         ids=["list", "list of arrays", "tensor"])
+def test_an_integer_that_would_be_rounded_is_an_error_in_any_container(container):
+    exact, rounded, ones = container([[2**53], [-2**62]]), container([[0], [-2**53 - 1]]), st.ones(2, 1, dtype=st.float64)
+    index = st.Index(exact)
+    calls = [("queries", lambda x: st.nearest(x, exact, 1)), ("database", lambda x: st.nearest(ones, x, 1)), ("vectors", index.add),
+             ("queries", index.search), ("weights", lambda x: st.product_topk(ones, x, 1)), ("x", lambda x: st.product_topk(x, ones, 1))]
+    for name, call in calls:
+        call(exact)
+        with pytest.raises(ValueError, match=rf"^{name}: vector 1 has an integer beyond 2\*\*53"):
+            call(rounded)
+    assert st.nearest([1e300], [[1e300]], 1).indices.tolist() == [0]
 
 
-@pytest.mark.parametrize("later", [[0, 5123456.3], [[0, 0], [0, -5123456.3]], np.array([[0, 0], [0, 5123456.3]]).T,
-                                   *(np.array([0, 2**24 + 1], dtype) for dtype in ("i4", "u4", "i8", "u8"))])
-def test_later_vectors_warn_before_they_are_added(later):
-    index = st.Index([[1.0, 2.0]])
-    with warnings.catch_warnings(action="error"), pytest.raises(st.PrecisionWarning):
-        index.add(later)
-    assert len(index) == 1
-
-
-def test_an_index_rejects_an_overflow_without_a_warning():
-    index = st.Index([[1.0]])
-    with warnings.catch_warnings(action="error"), pytest.raises(ValueError, match="dtype f32 cannot hold"):
-        index.add(np.array([[1e39]]))
-
-
-@pytest.mark.parametrize(("number", "is_too_coarse"), [(1e39, True), (-1e39, True), (2.0**127, False), (np.inf, False), (np.nan, False)])
-def test_only_a_finite_number_overflows_float32(number, is_too_coarse):
-    assert is_float32_too_coarse(np.array([number])) == is_too_coarse
-
-
-def test_a_loop_shows_the_warning_once():
-    index = st.Index()
-    with warnings.catch_warnings(record=True, action="default") as caught:
-        for day in range(20):
-            index.add([2460000.3 + day])
-    assert len(caught) == 1 and len(index) == 20
-
-
-def test_queries_warn_if_they_are_rounded():
-    index = st.Index([[5e6], [5e6 + 1]])
-    for call in (index.search, index.within):
-        with pytest.warns(st.PrecisionWarning, match="queries: .* pass a float64 array"):
-            call([5e6 + 0.6], 1)
-    with warnings.catch_warnings(action="error"):
-        assert index.search(np.array([5e6 + 0.6]), 1).ids.tolist() == [1]
-
-
-@pytest.mark.filterwarnings("error")
-def test_what_does_not_warn():
-    embeddings = 100 * np.random.default_rng(0).normal(size=(50, 64))
-    index = st.Index(embeddings.tolist())
-    index.add(embeddings)
-    index.search(embeddings.tolist())
-
-    st.Index([[1e6, 2**24, 32767.999, np.inf, np.nan]]).add([1e6, 2**30, -32767.999, -np.inf, np.nan])
-
-    dates = st.Index(np.array(DATES))
+def test_only_arrays_choose_float32():
+    narrow = np.ones(2, "float32")
+    assert st.Index([[35.5, 139.75]]).dtype == st.Index([narrow, [1.0, 2.0]]).dtype == st.Index([narrow, np.ones(2)]).dtype == "float64"
+    assert st.Index([narrow, narrow]).dtype == st.Index([st.ones(2)]).dtype == "float32"
+    dates = st.Index(DATES)
     dates.add([2460000.65])
     assert dates.search([2460000.64], 2).ids.tolist() == [3, 2]
+
+
+@pytest.mark.parametrize("later", [[0, 139.767125], [[0, 0], [0, -139.767125]], np.array([[0, 0], [0, 32 + 1.1e-6]]).T,
+                                   *(np.array([0, 2**24 + 1], dtype) for dtype in ("i4", "u4", "i8", "u8"))])
+def test_a_float32_index_keeps_six_decimals_for_l2(later):
+    index = st.Index(np.ones(2, "float32"))
+    with pytest.raises(ValueError, match=r"asarray\(vectors, 'float32'\), or else rebuild .* float64"):
+        index.add(later)
+    assert len(index) == 1
+    index.add([[32 + 0.9e-6, 2**30], [np.inf, np.nan]])
+    for metric in ("dot", "cosine"):
+        other = st.Index(np.ones(2, "float32"), metric=metric)
+        np.testing.assert_array_equal(other.vectors(other.add(later)), np.array(later, "float32", ndmin=2))
+
+
+def test_an_index_rejects_an_overflow():
+    with pytest.raises(ValueError, match="dtype f32 cannot hold"):
+        st.Index(np.ones(1, "float32")).add([1e39])
+
+
+def test_a_float32_index_rounds_each_list_query_unless_that_moves_it_too_far():
+    index = st.Index(np.array([[0.1], [5e6], [5e6 + 0.5]], "float32"))
+    found = index.search([[0.1], [5e6 + 0.4], [1e39]], 1)
+    assert found.ids[:2].tolist() == [[0], [2]] and found.values.tolist() == [[0], [(5e6 + 0.4 - 5000000.5) ** 2], [1e39**2]]
+    assert index.within([0.1], 0).ids.tolist() == [0] and index.search(np.array([0.1]), 1).values[0] > 0
+    assert st.Index(np.eye(2, dtype="float32"), metric="cosine").search([0, 1e-60], 1).ids.tolist() == [1]
+
+
+@pytest.mark.parametrize("dtype", ["float16", "int8", "float64"])
+def test_other_indexes_round_no_query(dtype):
+    assert st.Index(np.zeros(1, dtype)).search([0.1], 1).values.tolist() == [0.1**2]

@@ -26,8 +26,8 @@ def sorted_by(x, col):
     return x[np.argsort(x[:, col], kind="stable")]
 
 
-def with_nan(x, step):
-    x[::step] = np.nan
+def with_nan(x, step, first=0):
+    x[first::step] = np.nan
     return x
 
 
@@ -42,8 +42,9 @@ def check(found, queries, x, allowed):
     distances = ((queries[:, None].astype("f8") - x[allowed]) ** 2).sum(2)
     order = np.argsort(distances, kind="stable")[:, :K]
     values, indices = found
-    np.testing.assert_array_equal(indices, allowed[order])
-    np.testing.assert_array_equal(values, np.take_along_axis(distances, order, 1))
+    expected = np.take_along_axis(distances, order, 1)
+    np.testing.assert_array_equal(indices, np.where(np.isnan(expected), -1, allowed[order]))
+    np.testing.assert_array_equal(values, expected)
 
 
 @pytest.mark.parametrize(("make", "is_scattered"), [
@@ -57,7 +58,7 @@ def check(found, queries, x, allowed):
     pytest.param(lambda: (integers(ROWS, 17) % 2).cumsum(0), True, id="wide track"),
     pytest.param(lambda: (integers(1500, 128) % 2).cumsum(0), True, id="widest track"),
     pytest.param(lambda: (integers(1500, 129) % 2).cumsum(0), False, id="too wide a track"),
-    pytest.param(lambda: with_nan(sorted_by(integers(ROWS, 1), 0), 7), True, id="some NaN"),
+    pytest.param(lambda: with_nan(sorted_by(integers(ROWS, 1), 0), 7, first=4), True, id="some NaN"),
     pytest.param(lambda: with_nan(integers(ROWS, 1), 1), False, id="only NaN"),
     pytest.param(lambda: integers(ROWS, 3), False, id="shuffled"),
     pytest.param(lambda: integers(ROWS, 3) * 0, False, id="equal")])

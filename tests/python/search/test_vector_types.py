@@ -138,3 +138,12 @@ def test_one_query_on_a_database_that_is_read_as_several_streams(metric):
     wanted = st.nearest(query, database.astype("float64"), 20, metric)
     assert_same(st.nearest(query, database, 20, metric), wanted)
     assert_same(st.Index(database, metric=metric).search(query, 20), wanted)
+
+
+@pytest.mark.parametrize("dtype", ["float16", "uint8"])
+def test_a_query_that_float32_would_move_toward_other_rows(dtype):
+    rows, query = np.zeros((500, 64), dtype), np.zeros(64)
+    rows[:, :3], rows[-1, :3] = 200, 201
+    query[:3] = 200.5 + np.array([0.49, 0.49, -0.51]) * 2.0**-16  # the spacing of float32 there
+    assert (query - 200.5)[:3].sum() > 0 > (query.astype("float32") - 200.5)[:3].sum()
+    assert st.nearest(query, rows, 1).indices.tolist() == [499]

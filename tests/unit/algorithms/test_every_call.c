@@ -110,6 +110,7 @@ CALL(keyed_rank, &selection, &chunk, 1, codes, out.values, out.indices)
 CALL(column_topk, &selection, &chunk, 1, out.values, out.indices, NULL)
 CALL(sparse_rank, &selection, &csr, out.values, out.indices)
 CALL(sparse_product_topk, &csr, &csr, 1, 0, out.values, out.indices)
+CALL(sparse_product_topk_with, &csr, &csr, 1, 0, NULL, out.values, out.indices)
 CALL(rank_merge,
      &(st_merge_request){sizeof(st_merge_request), ST_F64, .parts = 1, .k = 2, .widths = (const int64_t[]){2},
                          .values = (const void *[]){weights}, .indices = (const int64_t *[]){offsets}},
@@ -266,7 +267,8 @@ static void test_a_null_context_gives_the_results_of_a_context(void **state) {
     /* clang-format off */
     const named_call calls[] = {
         NAMED(rank), NAMED(topk), NAMED(midk), NAMED(bottomk), NAMED(rank_axis), NAMED(group_rank), NAMED(keyed_rank), NAMED(column_topk),
-        NAMED(sparse_rank), NAMED(sparse_product_topk), NAMED(rank_merge), NAMED(band_compact), NAMED(nearest), NAMED(plans),
+        NAMED(sparse_rank), NAMED(sparse_product_topk), NAMED(sparse_product_topk_with),
+        NAMED(rank_merge), NAMED(band_compact), NAMED(nearest), NAMED(plans),
         NAMED(stream_open), NAMED(passes_open), NAMED(quantile), NAMED(quantiles), NAMED(quantiles_by_formula), NAMED(order_statistics),
         NAMED(group_quantiles), NAMED(keyed_quantiles), NAMED(grouping_quantiles), NAMED(keyed_column_quantiles), NAMED(column_quantiles),
         NAMED(quantile_stream_open), NAMED(sketch_open), NAMED(weighted_quantiles), NAMED(keyed_weighted_quantiles),

@@ -313,6 +313,48 @@ static void test_own_lists(void **state) {
     assert_non_null(strstr(st_last_message(), "search_ends[1] is 6"));
 }
 
+static void test_masks_and_product_options(void **state) {
+    (void)state;
+    static uint8_t mask[QUERIES][ROWS] = {[0] = {[5] = 1, [9] = 255}, [2] = {[7] = 2}};
+    const float bias[ROWS] = {[5] = 1000};
+    st_nearest_options options = {.struct_size = sizeof options, .search_mask = mask[0]};
+    const st_nearest_request request = ask();
+    st_nearest_search *search;
+    st_within *within;
+    assert_int_equal(st_nearest_with(NULL, &request, &options, queries, database, &indices[0][0], NULL), ST_OK);
+    expect_rows(0, 5, 9, -1, -1);
+    expect_rows(1, -1, -1, -1, -1);
+    expect_rows(2, 7, -1, -1, -1);
+    assert_int_equal(st_nearest_open_with(NULL, &request, &options, queries, &search), ST_E_ARGUMENT);
+    assert_int_equal(st_nearest_with(NULL, &request, &options, queries, database, (int64_t *)(void *)mask, NULL), ST_E_ARGUMENT);
+    assert_non_null(strstr(st_last_message(), "search_mask"));
+
+    options.bias = bias;
+    assert_int_equal(st_nearest_with(NULL, &request, &options, queries, database, &indices[0][0], NULL), ST_E_ARGUMENT);
+    options.is_product = 1;
+    assert_int_equal(st_nearest_with(NULL, &request, &options, queries, database, &indices[0][0], NULL), ST_OK);
+    expect_rows(0, 5, 9, -1, -1);
+    assert_int_equal(st_within_open(NULL, &request, &options, queries, database, 0, indices[0], &within), ST_E_ARGUMENT);
+}
+
+/* A query of zeros ties with all rows, so a later block of lower rows replaces its results. */
+static void test_zeros_in_blocks_of_any_order(void **state) {
+    (void)state;
+    const float asked[QUERIES][COLS] = {{0}, {NAN}, {1}};
+    st_nearest_request request = ask();
+    st_nearest_search *search;
+    request.metric = ST_NEAREST_DOT;
+    assert_int_equal(st_nearest_open(NULL, &request, asked, &search), ST_OK);
+    assert_int_equal(st_nearest_add(search, 100, 50, database[100]), ST_OK);
+    assert_int_equal(st_nearest_add(search, 0, 2, database), ST_OK);
+    assert_int_equal(st_nearest_add(search, 150, 50, database[150]), ST_OK);
+    assert_int_equal(st_nearest_finish(search, &indices[0][0], NULL), ST_OK);
+    st_nearest_close(search);
+    expect_rows(0, 0, 1, 100, 101);
+    expect_rows(1, -1, -1, -1, -1);
+    expect_rows(2, 199, 198, 197, 196);
+}
+
 static void test_more_neighbours_than_rows(void **state) {
     (void)state;
     st_nearest_request request = ask();
@@ -362,6 +404,8 @@ static void test_no_memory_at_any_point(void **state) {
     request.search = request.leave_out = list;
     request.search_count = 5;
     request.leave_out_count = 1;
+    static const uint8_t nothing[QUERIES * ROWS];
+    const st_nearest_options masked = {.struct_size = sizeof masked, .leave_out_mask = nothing};
     int64_t fail_at = 1;
     for (st_status status = ST_E_MEMORY; status != ST_OK; fail_at++) {
         st_failing_host failing;
@@ -371,7 +415,7 @@ static void test_no_memory_at_any_point(void **state) {
         const st_context_options options = {.struct_size = sizeof options, .threads = 1, .host = &failing.host, .wgpu_library = "none"};
         assert_int_equal(st_context_create(&options, &context), ST_OK);
         failing.fail_at = failing.events + fail_at;
-        status = st_nearest(context, &request, queries, database, &indices[0][0], &values[0][0]);
+        status = st_nearest_with(context, &request, &masked, queries, database, &indices[0][0], &values[0][0]);
         assert_true(status == ST_OK || status == ST_E_MEMORY);
         failing.fail_at = failing.events + fail_at;
         if (st_nearest_open(context, &request, queries, &search) == ST_OK && st_nearest_add(search, 0, ROWS, database) == ST_E_MEMORY)
@@ -397,6 +441,8 @@ int main(void) {
         cmocka_unit_test(test_blocks),
         cmocka_unit_test(test_no_memory_at_any_point),
         cmocka_unit_test(test_own_lists),
+        cmocka_unit_test(test_masks_and_product_options),
+        cmocka_unit_test(test_zeros_in_blocks_of_any_order),
         cmocka_unit_test(test_more_neighbours_than_rows),
         cmocka_unit_test(test_within),
         cmocka_unit_test(test_product_of_many_inputs),

@@ -167,6 +167,32 @@ static void test_stored_entries_and_arguments(void **state) {
     st_context_destroy(context);
 }
 
+static void test_filters(void **state) {
+    (void)state;
+    const st_csr ones = {sizeof ones, ST_F32, ST_I32, 2, 1, 2, (int32_t[]){0, 1, 2}, (int32_t[]){0, 0}, (float[]){1, 1}};
+    const st_csr row = {sizeof row, ST_F32, ST_I32, 1, 4, 4, (int32_t[]){0, 4}, (int32_t[]){0, 1, 2, 3}, (float[]){1, 2, 3, NAN}};
+    const int64_t list[] = {3, 2, 3, 4};
+    const uint8_t mask[] = {0, 1, 1, 1};
+    st_product_filters filters = {sizeof filters, {.mask = mask}, {.columns = list, .count = 3, .ends = (int64_t[]){1, 3}}};
+    assert_int_equal(st_sparse_product_topk_with(NULL, &ones, &row, 2, 0, &filters, values, columns), ST_OK);
+    assert_memory_equal(columns, ((int64_t[]){2, 1, 1, -1}), 4 * sizeof *columns);
+
+    const st_column_filter invalid[] = {{.count = 1},
+                                        {.columns = list, .count = -1},
+                                        {.columns = list, .count = 4},
+                                        {.columns = list, .count = 3, .ends = (int64_t[]){2, 1}},
+                                        {.columns = list, .count = 3, .ends = (int64_t[]){2, 4}},
+                                        {.columns = list, .mask = mask},
+                                        {.mask = mask, .mask_stride = 3},
+                                        {.columns = columns, .count = 1}};
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+        filters.leave_out = invalid[i];
+        assert_int_equal(st_sparse_product_topk_with(NULL, &ones, &row, 2, 0, &filters, values, columns), ST_E_ARGUMENT);
+        assert_non_null(strstr(st_last_message(), "leave_out"));
+    }
+    assert_int_equal(st_sparse_product_topk_with(NULL, &ones, &row, 2, 0, &(st_product_filters){0}, values, columns), ST_E_ARGUMENT);
+}
+
 static void test_failing_allocations(void **state) {
     (void)state;
     st_random random;
@@ -188,8 +214,8 @@ static void test_failing_allocations(void **state) {
 }
 
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_products_match_the_reference),
-                                       cmocka_unit_test(test_corrupt_matrices_stay_in_bounds),
-                                       cmocka_unit_test(test_stored_entries_and_arguments), cmocka_unit_test(test_failing_allocations)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_products_match_the_reference), cmocka_unit_test(test_corrupt_matrices_stay_in_bounds),
+        cmocka_unit_test(test_stored_entries_and_arguments), cmocka_unit_test(test_filters), cmocka_unit_test(test_failing_allocations)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

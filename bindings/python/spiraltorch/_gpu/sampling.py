@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 import numpy
 
 from .. import _engine
+from .._search.inputs import is_sparse
 from .views import _device_of, _is_available, _is_cupy, _is_tensor
 
 _POSITIONAL = ("temperature", "top_k", "top_p", "min_p", "seed", "step", "leave_out")
@@ -277,7 +278,7 @@ def sample(logits: Any, *arguments: Any, **options: Any) -> Any:
     def on_host(given: Any) -> Any:
         if isinstance(given, (list, tuple)):
             return [on_host(each) for each in given]
-        if not (_is_tensor(given) if _is_tensor(logits) else _is_cupy(given)):
+        if is_sparse(given) or not (_is_tensor(given) if _is_tensor(logits) else _is_cupy(given)):
             return given
         return library.download(library.cast(given, "float32") if "bfloat16" in str(given.dtype) else given)
 

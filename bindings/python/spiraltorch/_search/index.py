@@ -9,8 +9,7 @@ from contextlib import contextmanager
 
 from .. import _engine
 from .._core.exports import set_module
-from .inputs import as_array, is_sparse, lists_per_query, read_ids, read_list, warn_of_integer_mask
-from .precision import warn_of_rounding
+from .inputs import as_array, has_narrow_arrays, is_sparse, lists_per_query, read_ids, read_list
 from .transactions import Transaction, writers_of
 from .vectors import Space, ids_of, is_container, read_filter, read_row_ids, rows_for_filters
 
@@ -51,12 +50,25 @@ else:
             return self if index is None else self.read(index)
 
 
+# How far float32 may move a number of an l2 index, or of a query in a list. Numbers below 32 never move so far.
+_TOLERANCE = 1e-6
+
+
 def _plain(vectors: Any) -> Any:
     return vectors._elements() if hasattr(vectors, "_elements") else vectors
 
 
 def _is_list(vectors: Any) -> bool:
     return isinstance(vectors, (list, tuple))
+
+
+def _sparse_row(given: Any, name: str) -> Any:
+    """Return the columns that a sparse row selects. Anything that is not sparse is returned as it is."""
+    if not is_sparse(given):
+        return given
+    from .sparse_filters import columns_of  # which imports NumPy
+
+    return columns_of(given, name, -1, is_one_list=True)[0]
 
 
 class IndexFilter:
@@ -158,7 +170,7 @@ class Index:
         thread may end the block. Changes through the original join the transaction only on the thread that began it, in that contextvars
         context or a copy, such as that of a task created in the block; in an event loop that a block outside any loop runs; and in gevent's
         greenlets that are spawned in the block. A transaction that is dropped unfinished is undone.
-        After a rollback, the yielded index raises Error for changes by tasks created in the block, or for all if threads have shared it.
+        After a rollback, the yielded index raises Error for every change: go on with the original.
 
         Other changes and refreshes wait for its end, but raise Error if that would block an event loop that must end it, or after a minute
         if it may need their thread. Other processes' saves wait for up to a minute. Searches of this index see each change at once.
@@ -219,8 +231,9 @@ class Index:
         """Copy vectors into the index, and return their ids.
 
         vectors: shape (n, dim), or (dim,) for one vector; any array that nearest accepts, or lists of numbers. The first call fixes the dim
-            and the dtype, which is float32 for lists. Later vectors are converted; a number that overflows the dtype raises ValueError.
-            If float32 moves a number by more than 0.001, as for map coordinates or dates, a PrecisionWarning advises a float64 array.
+            and the dtype, which is float64 for lists of numbers. For half the memory, begin with a float32 array, or a list of them.
+            Later vectors are converted; a number that overflows the dtype raises ValueError. So does one that a float32 index with the
+            metric 'l2' would move by more than 1e-6, such as a longitude.
         ids: strings, or any int64 but -1, in the order of the vectors. An index has one kind of id. By default, ids continue from the
             highest id that the index has ever had. If both have row labels, as pandas objects do, these must be equal.
         replace: overwrite vectors whose ids already exist. Otherwise an existing id raises ValueError, and nothing is added.
@@ -234,16 +247,14 @@ class Index:
         given = None if ids is None else read_ids(read_row_ids(ids, "ids", rows), "ids")
         if _is_list(vectors) and not vectors and (given is None or len(given) == 0):
             return [] if _engine.index_info(self._index)[2] else as_array(array.array("q"))
-        elements = self._vectors(vectors, "vectors")
-        if _engine.index_info(self._index)[1] == "float32":
-            warn_of_rounding(elements, "vectors")
-        added = writers_of(self).change(self, self._st_add, elements, given, replace, space)
+        added = writers_of(self).change(self, self._st_add, self._vectors(vectors, "vectors"), given, replace, space)
         return given if isinstance(given, list) else as_array(added) if _is_list(vectors) else added
 
     def remove(self, ids: Any) -> int:
         """Remove the vectors with the given id or ids, and return how many were removed.
 
-        Unknown ids are ignored. But if another process has saved one of them, the next save or refresh reports a conflict.
+        Unknown ids are ignored. But if another process has saved one of them, the next save or refresh reports a conflict. Integers that
+        look like a mask raise ValueError.
         """
         return writers_of(self).change(self, lambda: _engine.index_remove(self._index, self._ids(self._index, ids, "ids")))
 
@@ -253,21 +264,22 @@ class Index:
         The filter follows the index: an id matches whenever the index has it, also if it is added or replaced later. Threads may share it.
         """
         made = IndexFilter.__new__(IndexFilter)
-        made._handle = _engine.index_filter(self._index, self._ids(self._index, ids, "ids"))
+        made._handle = _engine.index_filter(self._index, self._ids(self._index, _sparse_row(ids, "ids"), "ids"))
         return made
 
     def search(self, queries: Any, k: int = 10, search: Any = None, leave_out: Any = None) -> Neighbours:
         """Find the exact k nearest vectors of each query.
 
-        queries: shape (n, dim), or (dim,) for one query. Lists are read as float32, with a PrecisionWarning as in add, or as float64 if
-            the index needs that precision.
+        queries: shape (n, dim), or (dim,) for one query. A float32 index rounds a list to float32, so that a stored list finds itself at
+            the distance 0, unless that would move a number by more than 1e-6.
         search: the ids to search, or None for all.
         leave_out: the ids to exclude. In both lists, unknown ids and the padding of an earlier result are ignored. Either may be the
-            result of `filter`, or have one list per query: as a list of lists, a 2-D array, or a CSR matrix whose stored entries' columns
-            are integer ids.
+            result of `filter`, or have one list per query: as a list of lists, a 2-D array, or a sparse matrix whose columns are
+            integer ids, as in nearest. Integers that look like a mask raise ValueError.
 
         Returns Neighbours(values, ids), each of shape (n, k) or (k,), nearest first. Ties go to the vector that was added first. If fewer
-        than k vectors match, results are padded with value NaN and id -1 (None for string ids).
+        than k vectors match, results are padded with value NaN and id -1 (None for string ids). A vector at the distance NaN does not
+        match.
 
         A search sees a snapshot of the index from the time it started.
         """
@@ -392,6 +404,11 @@ class Index:
         return index, has_names, queries, filters
 
     def _st_add(self, elements: Any, ids: Any, replace: bool, space: Space) -> Any:
+        metric, dtype, _, _, _ = _engine.index_info(self._index)
+        # Only l2 subtracts, and so loses the digits that nearby vectors differ in.
+        if metric == "l2" and dtype == "float32" and _engine.is_moved_by_float32(elements, "vectors", _TOLERANCE, False):
+            raise ValueError("vectors: the index holds float32, which would move a number by more than 1e-6; to accept that, cast them "
+                             "with numpy.asarray(vectors, 'float32'), or else rebuild the index from its source in float64")
         added = _engine.index_add(self._index, elements, ids, replace)
         self._space = space
         return added
@@ -406,8 +423,11 @@ class Index:
         metric, dtype, _, _, _ = _engine.index_info(self._index)
         if metric == "hamming":
             return read_list(given, name, dtype or "uint8")
-        is_wide = dtype in ("float64", "int32", "uint32") or (name == "vectors" and dtype is not None)  # so that they are rounded once
-        return read_list(given, name, "float64" if is_wide else "float32")
+        if name == "vectors":
+            return read_list(given, name, "float64", 0 if dtype is None and has_narrow_arrays(given) else None)
+        if dtype in ("float64", "int32", "uint32"):
+            return read_list(given, name, "float64")
+        return read_list(given, name, "float64", _TOLERANCE if dtype == "float32" else 0)  # float32 queries are faster
 
     def _ids(self, index: Any, ids: Any, name: str, skips_padding: bool = True) -> Any:
         """Read ids, and check that they are of the index's kind."""
@@ -431,16 +451,13 @@ class Index:
             return given._handle
         if given is None:
             return None
-        _, _, has_names, count, _ = _engine.index_info(index)
-        if is_sparse(given) and has_names:
+        if is_sparse(given) and _engine.index_info(index)[2]:
             raise TypeError(f"{name}: the columns of a sparse matrix are numbers, and the ids of this index are text")
         if is_sparse(given):
             return given
         given = read_filter(given, name, queries, None, ids_of)
         lists = lists_per_query(given)
-        numbers = [self._numbers(index, ids, name) for ids in lists or [given]]
-        if not has_names:
-            warn_of_integer_mask(numbers, name, count)
+        numbers = [self._numbers(index, _sparse_row(ids, name), name) for ids in lists or [given]]
         return numbers if lists else numbers[0]
 
     def _names(self, index: Any, ids: Any) -> Any:

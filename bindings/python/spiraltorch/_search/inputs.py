@@ -3,18 +3,17 @@
 from __future__ import annotations
 
 import array
-import math
 import operator
-import warnings
 
+from .. import _engine
 from .._core.untracked import untracked_array
-from .precision import warn_of_rounding
 
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
     from typing import Any
 
-_TYPECODES = {"float32": "f", "float64": "d", "uint8": "B", "int8": "b"}
+_TYPECODES = {"float64": "d", "uint8": "B", "int8": "b"}
+_HELD_BY_FLOAT32 = {"float32", "float16", "bfloat16", "int8", "uint8", "int16", "uint16"}
 
 
 def _number_of(given: Any, name: str) -> int:
@@ -59,13 +58,6 @@ def read_ids(given: Any, name: str, skips_none: bool = False) -> Any:
                          f'numpy.asarray({name}, "uint64").view("int64")') from None
 
 
-def warn_of_integer_mask(lists: list[Any], name: str, count: int) -> None:
-    """Warn if lists of integer ids look like masks: each has an entry for all `count` vectors, and only zeros and ones."""
-    if all(len(ids) >= max(count, 3) and all(0 <= number <= 1 for number in ids) for ids in lists):
-        fix = f"scipy.sparse.csr_array({name})" if len(lists) > 1 else f"numpy.flatnonzero({name})"
-        warnings.warn(f"{name}: looks like a mask, but integers are read as ids, here only 0 and 1; for a mask, pass {fix}", stacklevel=5)
-
-
 def lists_per_query(given: Any) -> list[Any] | None:
     """Return the rows of a 2-D array, or the items of a list of collections. Return None for a single list of ids."""
     if getattr(given, "ndim", None) == 2:
@@ -78,8 +70,12 @@ def _is_collection(given: Any) -> bool:
 
 
 def is_sparse(given: Any) -> bool:
-    """Whether an object is one of SciPy's sparse matrices or arrays."""
-    return hasattr(given, "tocsr")
+    """Whether an object is one of SciPy's sparse matrices or arrays, or a sparse tensor."""
+    return hasattr(given, "tocsr") or "torch.sparse_" in str(getattr(given, "layout", ""))
+
+
+def _dtype_name(given: Any) -> str:
+    return str(getattr(given, "dtype", "")).rpartition(".")[2]
 
 
 def _flatten(rows: Any, name: str, typecode: str) -> array.array[Any]:
@@ -96,25 +92,42 @@ def _flatten(rows: Any, name: str, typecode: str) -> array.array[Any]:
     return flat
 
 
-def _narrow(doubles: array.array[float], name: str, cols: int) -> array.array[float]:
-    floats = array.array("f", doubles)
-    if not math.isfinite(sum(floats)):
-        for at, (narrow, wide) in enumerate(zip(floats, doubles, strict=True)):
-            if math.isinf(narrow) and not math.isinf(wide):
-                raise ValueError(f"{name}: {wide!r} in vector {at // cols} is too large for float32; give a float64 array")
-    warn_of_rounding(doubles, name)
-    return floats
+def _refuse_rounded_integers(rows: Any, name: str) -> None:
+    for number, row in enumerate(rows):
+        for item in row.tolist() if hasattr(row, "tolist") else row:
+            item = item.tolist() if hasattr(item, "tolist") else item
+            if isinstance(item, int) and float(item) != item:
+                raise ValueError(f"{name}: vector {number} has an integer beyond 2**53, which a search in float64 would round; subtract a "
+                                 "common offset, or convert it with float() to accept that")
 
 
-def read_list(given: Any, name: str, dtype: str) -> memoryview:
-    """Convert a list of numbers, or a list of such lists or of arrays, to a buffer of float32, float64, uint8 or int8."""
-    is_matrix = len(given) > 0 and (isinstance(given[0], (list, tuple)) or getattr(given[0], "ndim", 0) > 0)
+def _is_matrix(given: Any) -> bool:
+    return len(given) > 0 and (isinstance(given[0], (list, tuple)) or getattr(given[0], "ndim", 0) > 0)
+
+
+def has_narrow_arrays(given: Any) -> bool:
+    """Whether a list has only arrays whose dtypes float32 holds exactly."""
+    if not _is_matrix(given):
+        return False
+    one_of_each = {getattr(row, "dtype", None): row for row in given}  # naming a dtype is slow
+    return all(_dtype_name(row) in _HELD_BY_FLOAT32 for row in one_of_each.values())
+
+
+def read_list(given: Any, name: str, dtype: str, tolerance: float | None = None) -> memoryview:
+    """Convert a list of numbers, or a list of such lists or of arrays, to a buffer of float64, uint8 or int8.
+
+    With a tolerance, each float64 vector is rounded to float32 if that moves no number by more. If all are, the buffer has float32.
+    """
+    is_matrix = _is_matrix(given)
     rows = untracked_array(given if is_matrix else [given], name)
-    flat = _flatten(rows, name, "d" if dtype == "float32" else _TYPECODES[dtype])
+    flat = _flatten(rows, name, _TYPECODES[dtype])
     if not flat:
         raise ValueError(f"{name}: is empty; a vector has at least one number")
-    if dtype == "float32":
-        flat = _narrow(flat, name, len(rows[0]))
+    if dtype == "float64" and _engine.has_huge_numbers(flat):
+        _refuse_rounded_integers(rows, name)
+    if tolerance is not None:
+        floats = array.array("f", [0]) * len(flat)
+        flat = floats if _engine.narrow_vectors(flat, floats, len(rows[0]), tolerance) else flat
     view: Any = memoryview(flat).cast("B")
     result: memoryview = view.cast(flat.typecode, (len(rows), len(rows[0])) if is_matrix else (len(flat),))
     return result
@@ -131,5 +144,5 @@ def as_array(found: Any) -> Any:
 
 def list_as_array(given: Any, name: str, metric: str, other: Any) -> Any:
     """Convert a list argument of nearest or within: to float64, or for Hamming distances to bytes with the signedness of `other`."""
-    is_signed = str(getattr(other, "dtype", "")).rpartition(".")[2] == "int8"
+    is_signed = _dtype_name(other) == "int8"
     return as_array(read_list(given, name, "float64" if metric != "hamming" else "int8" if is_signed else "uint8"))

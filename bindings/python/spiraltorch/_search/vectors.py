@@ -187,22 +187,31 @@ def _both(space: Space, queries: Any, database: Any, names: tuple[str, str]) -> 
     return queries, database, query_rows, database_rows
 
 
+def read_row_filters(search: object, leave_out: object, queries: Input | None = None, database: Input | None = None) -> tuple[object, ...]:
+    """Convert `search` and `leave_out` where they select by position. queries and database are the inputs that label those rows."""
+    queries = rows_for_filters(queries, "queries", search, leave_out)
+    database = rows_for_filters(database, "database", search, leave_out)
+    return tuple(read_filter(given, name, queries, database, lambda data: data.complete())
+                 for given, name in ((search, "search"), (leave_out, "leave_out")))
+
+
 def search_arguments(queries: object, database: object, search: object, leave_out: object, metric: str) -> tuple[object, ...]:
-    """Convert the first four arguments of nearest or within."""
+    """Convert the arrays of nearest or within."""
     queries, database, query_rows, database_rows = _both(Space(metric), queries, database, ("queries", "database"))
-    query_rows = rows_for_filters(query_rows, "queries", search, leave_out)
-    database_rows = rows_for_filters(database_rows, "database", search, leave_out)
-    return queries, database, *(read_filter(given, name, query_rows, database_rows, lambda data: data.complete())
-                                for given, name in ((search, "search"), (leave_out, "leave_out")))
+    return queries, database, *read_row_filters(search, leave_out, query_rows, database_rows)
 
 
-def product_arguments(x: Any, weights: Any, bias: object) -> tuple[object, ...]:
-    """Convert the arguments of product_topk."""
-    first, second, _, rows = _both(Space("dot"), x, weights, ("x", "weights"))
+def product_arguments(x: Any, weights: Any, search: object, leave_out: object, bias: object) -> tuple[object, ...]:
+    """Convert the arrays of product_topk."""
+    first, second, x_rows, weight_rows = _both(Space("dot"), x, weights, ("x", "weights"))
+    return first, second, *read_row_filters(search, leave_out, x_rows, weight_rows), _read_bias(bias, x, weights, weight_rows)
+
+
+def _read_bias(bias: object, x: Any, weights: Any, rows: Input | None) -> object:
     if isinstance(bias, (list, tuple)):
-        return first, second, list_as_array(bias, "bias", "dot", None)
+        return list_as_array(bias, "bias", "dot", None)
     if not is_container(bias):
-        return first, second, bias
+        return bias
     from .._core.wrappers import peel
 
     data = read(bias, "bias")
@@ -211,4 +220,4 @@ def product_arguments(x: Any, weights: Any, bias: object) -> tuple[object, ...]:
     if product is not None and not units.are_same(data.unit, product):
         raise ValueError(f"bias: has the unit {units.name_of(data.unit)}, but the products have {units.name_of(product)}; convert it to "
                          "that unit")
-    return first, second, data.unmasked().copy()  # which is contiguous
+    return data.unmasked().copy()  # which is contiguous

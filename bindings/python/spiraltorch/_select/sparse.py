@@ -9,6 +9,7 @@ from typing import Any
 
 from .. import _engine
 from .._core.exports import set_module
+from .._search.vectors import read_row_filters
 from .robust import integer_of
 
 
@@ -74,13 +75,15 @@ def select(x: Any, largest: bool, required_ndim: int, *, k: Any, dim: Any = -1, 
     return _engine.TopK(*(found[0] if ndim == 1 else found.T if is_transposed else found for found in (values, columns)))
 
 
-def sparse_topk(a: Any, b: Any, k: int, threshold: float | None = None) -> _engine.TopK[Any]:
+def sparse_topk(a: Any, b: Any, k: int, threshold: float | None = None, *, search: Any = None, leave_out: Any = None) -> _engine.TopK[Any]:
     """Return the k largest entries in each row of ``a @ b``, largest first, without forming the product.
 
     a, b: SciPy sparse matrices or arrays of shapes (m, n) and (n, p). CSR is read in place, and other formats are converted first. To
         compare the rows of two matrices, pass ``b.T``; convert it once with ``b.T.tocsr()`` if you make several calls.
     k: at most p.
     threshold: leave out entries that do not exceed this number.
+    search, leave_out: the only columns that compete, and those that do not, in any form that nearest takes: for all rows, or for each
+        row of a. To recommend unseen items, pass ``leave_out=a``.
 
     An entry competes if a pair of stored entries contributes to it, even if it is zero or negative. Equal values come lowest column first,
     and NaN is the largest value. Sums run in stored order, so results do not depend on the number of threads.
@@ -110,7 +113,8 @@ def sparse_topk(a: Any, b: Any, k: int, threshold: float | None = None) -> _engi
     dtype = np.dtype("float32" if np.result_type(a.dtype, b.dtype) == np.float32 else "float64")
     values, columns = np.empty((left.shape[0], k), dtype), np.empty((left.shape[0], k), "int64")
     bound = -math.inf if threshold is None else threshold
-    _engine.sparse_product_topk(_arrays(left.tocsr(), dtype), _arrays(right.tocsr(), dtype), k, bound, values, columns)
+    search, leave_out = read_row_filters(search, leave_out)
+    _engine.sparse_product_topk(_arrays(left.tocsr(), dtype), _arrays(right.tocsr(), dtype), k, bound, search, leave_out, values, columns)
     return _engine.TopK(values, columns) if len(a.shape) == 2 else _engine.TopK(values[0], columns[0])
 
 

@@ -13,7 +13,6 @@ from .._core.dtypes import dtype, float32, float64, numpy, real_array
 from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
 from .._core.untracked import untracked_array
-from .._search.precision import is_float32_too_coarse
 from .fallback import map_tensors, on_host, to_device, with_retry
 from .operators.primitives import real_only, warn_of_truncation
 from .operators.scatter import gather_or_zero
@@ -25,6 +24,8 @@ from .tensor import Tensor
 
 _Result = typing.TypeVar("_Result")
 _HELD_BY_FLOAT32 = "bBhHef"  # NumPy's codes for integers of up to 16 bits, float16 and float32
+# float32 moves only numbers above 32,768 by this much. Weights stay far below that, but coordinates, dates and counts do not.
+_PRODUCT_TOLERANCE = 0.001
 
 
 def _array(x: Tensor) -> typing.Any:
@@ -206,35 +207,57 @@ def _result_dtype(*arrays: typing.Any) -> dtype:
     return float64 if any(isinstance(x, Tensor) and x.dtype is float64 for x in arrays) else float32
 
 
-def _needs_float64(x: typing.Any) -> bool:
-    """Return whether a tensor or an array has numbers for which float32 is too coarse, such as map coordinates or dates."""
-    wide_dtypes = ("float64", "int32", "uint32", "int64", "uint64")
-    if isinstance(x, Tensor) and x._kind not in wide_dtypes:
-        return False
+def _needs_float64(x: typing.Any, name: str) -> bool:
+    """Return whether float32 is too coarse for a tensor or an array. Raises ValueError for an integer that even float64 would round."""
+    if x is None or (isinstance(x, Tensor) and x._kind not in ("int32", "uint32", "int64", "uint64")):
+        return isinstance(x, Tensor) and x.dtype is float64
 
-    elements = x._elements() if isinstance(x, Tensor) else real_array(x, False)
-    if elements.dtype.type is numpy.longdouble:  # which the engine cannot read
-        elements = elements.astype("float64")
-    vectors = elements.reshape(-1) if elements.ndim > 2 else elements  # a product takes batches, but the check takes at most two axes
-    return elements.dtype.name in wide_dtypes and is_float32_too_coarse(vectors)
+    elements = _searched_elements(x)
+    vectors = elements.reshape(-1, elements.shape[-1]) if elements.ndim > 2 and elements.size else elements  # a product takes batches
+    return _engine.is_moved_by_float32(vectors, name, _PRODUCT_TOLERANCE, True)
 
 
-def _product_dtype(*arrays: typing.Any) -> dtype:
-    """Return the dtype in which the arguments of product_topk are multiplied. Those that are None do not count."""
-    is_wide = _result_dtype(*arrays) is float64 or any(x is not None and _needs_float64(x) for x in arrays)
-    return float64 if is_wide else float32
+def _filtered_product(x: Tensor, weights: Tensor, bias: Tensor | None, k: int, filters: dict[str, typing.Any]) -> tuple[Tensor, Tensor]:
+    """Select with the engine. If a gradient is needed, recompute only the selected outputs with tracking."""
+    rows = x.reshape(math.prod(x._shape[:-1]), x._shape[-1]) if x.ndim > 2 else x
+    added = None if bias is None else numpy.ascontiguousarray(bias._elements())
+    exact, indices = _engine.product_topk(rows._elements(), weights._elements(), k, added, **filters)
+    shape = (*x._shape[:-1], indices.shape[-1])
+    if not tracks_grad(x, weights, bias) or not len(weights):
+        return _wrap(exact.reshape(shape)), _wrap(indices.reshape(shape))
+
+    at = numpy.maximum(indices, 0)
+    each, found = _without_padding(indices, rows.unsqueeze(-2), _run(_ROWS, weights, _wrap(at)))
+    values = (each * found).sum(-1) if bias is None else (each * found).sum(-1) + bias[_wrap(at)]
+    return values.masked_fill(_wrap(indices < 0), math.nan).reshape(*shape), _wrap(indices.reshape(shape))
 
 
 @with_retry
-def _product_topk(x: typing.Any, weights: typing.Any, k: int, bias: typing.Any = None) -> _engine.TopK[Tensor]:
-    kind = _product_dtype(x, weights, bias)
-    given = tuple(None if each is None else _cast(each, kind) for each in (x, weights, bias))
-    values, indices = typing.cast(tuple[Tensor, Tensor], _engine.operate(_LINEAR_TOPK, given, (k,), (), False))
+def _product_topk(x: typing.Any, weights: typing.Any, k: int, bias: typing.Any = None, **filters: typing.Any) -> _engine.TopK[Tensor]:
+    are_wide = [_needs_float64(x, "x"), _needs_float64(weights, "weights"), _needs_float64(bias, "bias")]  # each may raise
+    kind = float64 if any(are_wide) else float32
+    given = _cast(x, kind), _cast(weights, kind), None if bias is None else _cast(bias, kind)
+    if any(each is not None for each in filters.values()):
+        values, indices = _filtered_product(*given, k, filters)
+    else:
+        values, indices = typing.cast(tuple[Tensor, Tensor], _engine.operate(_LINEAR_TOPK, given, (k,), (), False))
     return _engine.TopK(_cast(values, _result_dtype(x, weights, bias)), indices)
+
+
+def _without_padding(indices: typing.Any, *vectors: Tensor) -> tuple[Tensor, ...]:
+    """Zero the vectors of missing results, so that a NaN among them reaches no other vector's gradient."""
+    if not numpy.count_nonzero(indices < 0):
+        return vectors
+    is_missing = _wrap(indices < 0).unsqueeze(-1)
+    return tuple(each.expand(*indices.shape, each._shape[-1]).masked_fill(is_missing, 0) for each in vectors)
 
 
 def _normalized(rows: Tensor) -> Tensor:
     """Scale rows to unit norm. Rows of zeros stay zero."""
+    largest, limit = rows.detach().abs().amax(-1, keepdim=True), 1e100 if rows.dtype is float64 else 1e12
+    is_extreme = (largest > limit) | ((largest < 1 / limit) & (largest > 0))  # their squares may overflow or underflow
+    if is_extreme.any():
+        rows = rows / largest.masked_fill(~is_extreme, 1)
     norms = rows.norm(2, -1, keepdim=True)
     return rows / norms.masked_fill(norms == 0, 1)
 
@@ -252,8 +275,7 @@ def _searched_elements(x: typing.Any) -> typing.Any:
     elements = x._elements() if isinstance(x, Tensor) else real_array(x, False)
     if elements.dtype.kind == "b":
         return elements.astype("uint8")
-    # The engine cannot read extended precision, and rejects the 64-bit integers that float64 rounds.
-    return elements.astype("float64", copy=False) if elements.itemsize >= 8 else elements
+    return elements.astype("float64") if elements.dtype.type is numpy.longdouble else elements  # which the engine cannot read
 
 
 def _found_rows(database: typing.Any, elements: typing.Any, at: typing.Any) -> typing.Any:
@@ -283,7 +305,7 @@ def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.A
     has_padding = numpy.count_nonzero(is_missing) > 0
     at = numpy.maximum(indices, 0) if has_padding else indices
 
-    each, found = _cast(queries, kind).unsqueeze(-2), _cast(_found_rows(database, second, at), kind)
+    each, found = _without_padding(indices, _cast(queries, kind).unsqueeze(-2), _cast(_found_rows(database, second, at), kind))
     if metric == "l2":
         values = ((each - found)**2).sum(-1)
     else:

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arrays/index_filter.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/failing.h"
 #include "common/handles.h"
 #include "search/index_files.h"
-#include "search/index_filter.h"
 #include "search/nearest_neighbors.h"
 #include "search/vector_dtypes.h"
 
@@ -79,13 +79,21 @@ static int read_ids(PyObject *given, id_list *list) {
     return 0;
 }
 
+/* Raises ValueError and returns -1 if the integer ids that a user gave look like a mask. ends is NULL for one list. */
+static int refuse_mask(st_index *index, const char *name, const int64_t *ids, int64_t count, const int64_t *ends, int64_t lists) {
+    st_index_info info = {.struct_size = sizeof info};
+    if (ids == NULL || st_index_get_info(index, &info) != ST_OK || info.has_names) return 0;
+    return st_py_refuse_mask_as_ids(name, ids, count, ends, ends != NULL ? lists : 1, info.count);
+}
+
 /* Parses the arguments (handle, ids). Returns NULL with an exception on failure. Call drop_ids in either case. */
 static st_index *read_index_and_ids(PyObject *arguments, PyObject **handle, id_list *list) {
     PyObject *ids;
     *list = (id_list){.ids = NULL};
     if (!PyArg_ParseTuple(arguments, "OO", handle, &ids)) return NULL;
     st_index *index = st_py_handle_object(*handle, st_py_index_type);
-    return index != NULL && read_ids(ids, list) == 0 ? index : NULL;
+    if (index == NULL || read_ids(ids, list) < 0) return NULL;
+    return refuse_mask(index, "ids", list->ids, list->count, NULL, 1) == 0 ? index : NULL;
 }
 
 /* ---- changes ---------------------------------------------------------------------------------------------------------------------- */
@@ -191,7 +199,7 @@ typedef struct index_search {
 static int read_restriction(st_py_state *state, PyObject *given, const char *name, int64_t queries, restriction *read) {
     const st_py_pickable rows = {.name = name, .each = "query", .batch = queries, .length = -1};
     if (PyCapsule_CheckExact(given)) return (read->filter = st_py_handle_object(given, filter_type)) == NULL ? -1 : 0;
-    const int is_per_query = PyList_Check(given) || (given != Py_None && st_py_is_sparse(given));
+    const int is_per_query = PyList_Check(given) || (given != Py_None && st_py_is_sparse(state, given));
     return is_per_query ? st_py_pick(state, given, &rows, &read->per_query) : read_ids(given, &read->list);
 }
 
@@ -200,6 +208,13 @@ static void use_restriction(const restriction *read, const int64_t **ids, int64_
     *count = read->per_query.is_given ? read->per_query.count : read->list.count;
     *ends = read->per_query.ends;
     *filter = read->filter;
+}
+
+static int refuse_masks(const index_search *of) {
+    const st_nearest_request *request = &of->request;
+    const int64_t *search_ends = of->options.search_ends, *leave_out_ends = of->options.leave_out_ends;
+    if (refuse_mask(of->index, "search", request->search, request->search_count, search_ends, request->queries) < 0) return -1;
+    return refuse_mask(of->index, "leave_out", request->leave_out, request->leave_out_count, leave_out_ends, request->queries);
 }
 
 static int run(st_py_state *state, const index_search *of, int64_t *ids, double *values) {
@@ -260,11 +275,12 @@ static PyObject *search_index(st_py_state *state, index_search *of, int64_t k, P
     request->dtype = of->queries.dtype;
     request->query_stride = last == 0 ? 0 : of->queries.strides[0];
     request->query_col_stride = of->queries.strides[last];
+    st_index_search_options *options = &of->options;
     if (read_restriction(state, only, "search", request->queries, &lists[0]) == 0 &&
         read_restriction(state, without, "leave_out", request->queries, &lists[1]) == 0) {
-        use_restriction(&lists[0], &request->search, &request->search_count, &of->options.search_ends, &of->options.search);
-        use_restriction(&lists[1], &request->leave_out, &request->leave_out_count, &of->options.leave_out_ends, &of->options.leave_out);
-        result = of->radius != NULL ? answer_within(state, of) : answer(state, of);
+        use_restriction(&lists[0], &request->search, &request->search_count, &options->search_ends, &options->search);
+        use_restriction(&lists[1], &request->leave_out, &request->leave_out_count, &options->leave_out_ends, &options->leave_out);
+        if (refuse_masks(of) == 0) result = of->radius != NULL ? answer_within(state, of) : answer(state, of);
     }
     for (int i = 0; i < 2; i++) {
         drop_ids(&lists[i].list);
@@ -462,6 +478,8 @@ PyMethodDef st_py_index_functions[] = {
     {"index_snapshot", snapshot, METH_O, "Return an immutable snapshot of an index."},
     {"index_add", add, METH_VARARGS, "Add vectors with ids (None, int64 or a list of str), and return their integer ids."},
     {"is_moved_by_float32", st_py_is_moved_by_float32, METH_VARARGS, "Return whether float32 rounds a number by more than a tolerance."},
+    {"narrow_vectors", st_py_narrow_vectors, METH_VARARGS, "Round those vectors to float32 that it moves by at most a tolerance."},
+    {"has_huge_numbers", st_py_has_huge_numbers, METH_O, "Return whether a buffer of doubles has a magnitude of 2**53 or more."},
     {"index_remove", remove_ids, METH_VARARGS, "Remove ids (int64 or a list of str), and return how many were present."},
     {"index_search", search, METH_VARARGS, "Return the values and ids of each query's k nearest vectors, with optional id filters."},
     {"index_within", search_within, METH_VARARGS, "Return the values, ids and counts of the vectors within a radius of each query."},

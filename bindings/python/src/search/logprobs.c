@@ -2,10 +2,10 @@
 /* logprobs.c - spiraltorch.logprobs: the log-probabilities of given tokens, normalized over the whole vocabulary. */
 #include <string.h>
 
+#include "arrays/index_filter.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/failing.h"
-#include "search/index_filter.h"
 #include "search/sampling.h"
 
 typedef struct asked {

@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "arrays/adapter.h"
+#include "arrays/index_filter.h"
 #include "arrays/numpy_arrays.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/failing.h"
-#include "search/index_filter.h"
 #include "search/vector_dtypes.h"
 
 /* The arguments of one search. `queries` may be a single 1-D vector, and the result then has no query axis. */
@@ -72,7 +72,7 @@ static void describe(search *made, int64_t k) {
 
 /* What was picked, as a request has it: one list, or one for each query where these are several. */
 static void describe_list(const search *made, const st_py_picked *picked, const int64_t **rows, int64_t *count, const int64_t **ends) {
-    if (!picked->is_given) return;
+    if (!picked->is_given || picked->mask != NULL) return;
     *rows = picked->numbers;
     *count = picked->count;
     if (picked->is_for_each && made->request.queries > 1) *ends = picked->ends;
@@ -82,16 +82,21 @@ static st_status run(st_context *engine, const search *made, int64_t *indices, d
     if (made->device != NULL)
         return st_gpu_nearest(engine, made->device, &made->request, &made->options, made->queries.data, made->database.data, indices,
                               values, NULL);
-    if (!is_product(made))
-        return st_nearest_with(engine, &made->request, &made->options, made->queries.data, made->database.data, indices, values);
-    return st_product_topk(engine, &made->request, made->queries.data, made->database.data, made->has_bias ? made->bias.data : NULL,
-                           indices, values);
+    if (is_product(made) && !made->search.is_given && !made->leave_out.is_given)
+        return st_product_topk(engine, &made->request, made->queries.data, made->database.data, made->options.bias, indices, values);
+    return st_nearest_with(engine, &made->request, &made->options, made->queries.data, made->database.data, indices, values);
+}
+
+/* Returns 1 with an exception if an array has got other memory since it was imported. */
+static int has_moved(const st_py_state *state, const search *made) {
+    return st_py_array_check_same(state, &made->queries, made->queries_name) < 0 ||
+           st_py_array_check_same(state, &made->database, made->database_name) < 0 ||
+           (made->has_bias && st_py_array_check_same(state, &made->bias, "bias") < 0) ||
+           st_py_picked_has_moved(state, &made->search, "search") || st_py_picked_has_moved(state, &made->leave_out, "leave_out");
 }
 
 static int run_released(st_py_state *state, const search *made, int64_t *indices, double *values) {
-    if (st_py_array_check_same(state, &made->queries, made->queries_name) < 0 ||
-        st_py_array_check_same(state, &made->database, made->database_name) < 0)
-        return -1;
+    if (has_moved(state, made)) return -1;
     st_py_context *context = made->device != NULL ? st_py_context_enter(state) : st_py_context_enter_here(state);
     if (context == NULL) return -1;
     PyThreadState *thread = PyEval_SaveThread();
@@ -126,8 +131,8 @@ int st_py_read_gpu(PyObject *given, const char **device) {
     return 0;
 }
 
-/* The arrays that nearest and within share. A filter that is not given is None. */
-enum { QUERIES, DATABASE, SEARCH, LEAVE_OUT, ARRAYS };
+/* The arrays that all searches share, and after them a product's bias. A filter or a bias that is not given is None. */
+enum { QUERIES, DATABASE, SEARCH, LEAVE_OUT, ARRAYS, BIAS = ARRAYS };
 
 static int is_list_of_integers(PyObject *object) {
     if (!PyList_CheckExact(object)) return 0;
@@ -140,7 +145,7 @@ static int is_list_of_integers(PyObject *object) {
 static int are_plain(st_py_state *state, PyObject *const *objects, int count) {
     int is_plain = 1;
     for (int i = 0; i < count && is_plain == 1; i++) {
-        const int is_filter = count == ARRAYS && i >= SEARCH;
+        const int is_filter = i == SEARCH || i == LEAVE_OUT;
         is_plain = is_filter && is_list_of_integers(objects[i]) ? 1 : st_py_is_plain(state, objects[i]);
         if (is_plain == 1 && Py_TYPE(objects[i]) == state->numpy.type) is_plain = st_py_ndarray_of(objects[i]).kind != 'O';
     }
@@ -177,25 +182,47 @@ static PyObject *call_for_tensors(const char *function, PyObject *arguments, PyO
 static int pick_rows(st_py_state *state, search *made, PyObject *const *from) {
     st_nearest_request *request = &made->request;
     st_py_pickable rows = {.name = "search", .each = "query", .batch = request->queries, .length = request->rows};
-    if (st_py_pick(state, from[SEARCH], &rows, &made->search) < 0 || st_py_warn_of_integer_mask(&rows, &made->search) < 0) return -1;
+    rows.kept_masks = made->device == NULL ? ST_PY_MASKS_PER_ROW : ST_PY_NO_MASKS; /* a GPU takes only lists */
+    if (st_py_pick_filter(state, from[SEARCH], &rows, &made->search) < 0) return -1;
     rows.name = "leave_out";
-    if (st_py_pick(state, from[LEAVE_OUT], &rows, &made->leave_out) < 0 || st_py_warn_of_integer_mask(&rows, &made->leave_out) < 0)
-        return -1;
+    if (st_py_pick_filter(state, from[LEAVE_OUT], &rows, &made->leave_out) < 0) return -1;
+    made->options.search_mask = made->search.mask;
+    made->options.leave_out_mask = made->leave_out.mask;
     describe_list(made, &made->search, &request->search, &request->search_count, &made->options.search_ends);
     describe_list(made, &made->leave_out, &request->leave_out, &request->leave_out_count, &made->options.leave_out_ends);
     return 0;
+}
+
+static int read_bias(st_py_state *state, PyObject *given, search *made) {
+    st_py_array *bias = &made->bias;
+    if (st_py_array_import(state, given, "bias", 0, bias) < 0) return -1;
+    if (bias->dims != 1 || bias->shape[0] != made->database.shape[0] || (bias->shape[0] > 1 && bias->strides[0] != 1)) {
+        PyErr_SetString(PyExc_ValueError, "bias: expected one axis with a number for each row of weights, contiguous in memory");
+        return -1;
+    }
+
+    const st_dtype given_dtype = bias->dtype;
+    if (st_py_convert_wide_integers(state, bias, "bias", ST_NEAREST_DOT) < 0) return -1;
+    made->options.bias = bias->data;
+    if (bias->dtype == made->queries.dtype) return 0;
+    PyErr_Format(PyExc_TypeError, "bias: has dtype %s, and x %s", st_py_dtype_name(given_dtype),
+                 st_py_dtype_name(made->given_queries_dtype));
+    return -1;
 }
 
 typedef PyObject *answer_function(st_py_state *state, const search *made);
 
 static PyObject *search_arrays(st_py_state *state, PyObject *const *from, int32_t metric, int64_t k, search *made, answer_function *make) {
     PyObject *result = NULL;
-    if (st_py_array_import(state, from[QUERIES], "queries", 0, &made->queries) < 0) return NULL;
-    if (st_py_array_import(state, from[DATABASE], "database", 0, &made->database) == 0 && prepare_matrices(state, made, metric) == 0) {
+    if (st_py_array_import(state, from[QUERIES], made->queries_name, 0, &made->queries) < 0) return NULL;
+    if (st_py_array_import(state, from[DATABASE], made->database_name, 0, &made->database) == 0 &&
+        prepare_matrices(state, made, metric) == 0) {
         describe(made, k);
         made->request.metric = metric;
-        if (pick_rows(state, made, from) == 0) result = make(state, made);
+        made->options.is_product = is_product(made);
+        if ((!made->has_bias || read_bias(state, from[BIAS], made) == 0) && pick_rows(state, made, from) == 0) result = make(state, made);
     }
+    st_py_array_release(&made->bias);
     st_py_array_release(&made->database);
     st_py_array_release(&made->queries);
     st_py_picked_free(&made->search);
@@ -222,9 +249,7 @@ static PyObject *answer_within(st_py_state *state, const search *made) {
     PyObject *result = NULL;
     st_status status;
     if (st_py_outcome_make(state, &made->queries, ST_I64, made->queries.dims - 1, made->queries.shape, &counts) < 0) return NULL;
-    const int are_same =
-        st_py_array_check_same(state, &made->queries, "queries") == 0 && st_py_array_check_same(state, &made->database, "database") == 0;
-    st_py_context *context = are_same ? st_py_context_enter_here(state) : NULL;
+    st_py_context *context = has_moved(state, made) ? NULL : st_py_context_enter_here(state);
     if (context != NULL) {
         int64_t *each = (int64_t *)(void *)counts.array.data;
         Py_BEGIN_ALLOW_THREADS status = st_within_open(st_py_context_engine(context), &made->request, &made->options, made->queries.data,
@@ -243,7 +268,7 @@ static PyObject *answer_within(st_py_state *state, const search *made) {
 PyObject *st_py_nearest(PyObject *module, PyObject *arguments, PyObject *words) {
     static char *names[] = {"queries", "database", "k", "metric", "search", "leave_out", "device", NULL};
     st_py_state *state = st_py_state_of(module);
-    PyObject *from[ARRAYS] = {NULL, NULL, Py_None, Py_None}, *wanted, *word = NULL, *device = Py_None, *result = NULL;
+    PyObject *from[ARRAYS + 1] = {NULL, NULL, Py_None, Py_None, Py_None}, *wanted, *word = NULL, *device = Py_None, *result = NULL;
     search made = {.queries_name = "queries", .database_name = "database"};
     int32_t metric;
     int64_t k;
@@ -266,7 +291,7 @@ PyObject *st_py_nearest(PyObject *module, PyObject *arguments, PyObject *words) 
 PyObject *st_py_within(PyObject *module, PyObject *arguments, PyObject *words) {
     static char *names[] = {"queries", "database", "radius", "metric", "search", "leave_out", NULL};
     st_py_state *state = st_py_state_of(module);
-    PyObject *from[ARRAYS] = {NULL, NULL, Py_None, Py_None}, *radius, *word = NULL;
+    PyObject *from[ARRAYS + 1] = {NULL, NULL, Py_None, Py_None, Py_None}, *radius, *word = NULL;
     search made = {.queries_name = "queries", .database_name = "database"};
     int32_t metric;
     if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O$OO:within", names, &from[QUERIES], &from[DATABASE], &radius, &word,
@@ -279,52 +304,22 @@ PyObject *st_py_within(PyObject *module, PyObject *arguments, PyObject *words) {
     return result;
 }
 
-static int prepare_bias(const st_py_state *state, search *made) {
-    if (!made->has_bias) return 0;
-
-    st_py_array *bias = &made->bias;
-    if (bias->dims != 1 || bias->shape[0] != made->database.shape[0] || (bias->shape[0] > 1 && bias->strides[0] != 1)) {
-        PyErr_SetString(PyExc_ValueError, "bias: expected one axis with a number for each row of weights, contiguous in memory");
-        return -1;
-    }
-
-    const st_dtype given_dtype = bias->dtype;
-    if (st_py_convert_wide_integers(state, bias, "bias", ST_NEAREST_DOT) < 0) return -1;
-    if (bias->dtype == made->queries.dtype) return 0;
-    PyErr_Format(PyExc_TypeError, "bias: has dtype %s, and x %s", st_py_dtype_name(given_dtype),
-                 st_py_dtype_name(made->given_queries_dtype));
-    return -1;
-}
-
-static PyObject *product_of_arrays(st_py_state *state, PyObject *x, PyObject *weights, PyObject *wanted, PyObject *bias) {
-    PyObject *result = NULL;
-    search made = {.queries_name = "x", .database_name = "weights", .has_bias = bias != Py_None};
-    int64_t k;
-    if (st_py_read_integer(wanted, "k", &k) < 0 || st_py_array_import(state, x, "x", 0, &made.queries) < 0) return NULL;
-    const int are_open = st_py_array_import(state, weights, "weights", 0, &made.database) == 0 &&
-                         (!made.has_bias || st_py_array_import(state, bias, "bias", 0, &made.bias) == 0);
-    if (are_open && prepare_matrices(state, &made, ST_NEAREST_DOT) == 0 && prepare_bias(state, &made) == 0) {
-        describe(&made, k);
-        result = answer(state, &made);
-    }
-    st_py_array_release(&made.bias);
-    st_py_array_release(&made.database);
-    st_py_array_release(&made.queries);
-    return result;
-}
-
 PyObject *st_py_product_topk(PyObject *module, PyObject *arguments, PyObject *words) {
-    enum { X, WEIGHTS, BIAS, COUNT };
-    static char *names[] = {"x", "weights", "k", "bias", NULL};
+    static char *names[] = {"x", "weights", "k", "bias", "search", "leave_out", NULL};
     st_py_state *state = st_py_state_of(module);
-    PyObject *from[COUNT] = {NULL, NULL, Py_None}, *wanted;
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O:product_topk", names, &from[X], &from[WEIGHTS], &wanted, &from[BIAS]))
+    PyObject *from[ARRAYS + 1] = {NULL, NULL, Py_None, Py_None, Py_None}, *wanted, *result = NULL;
+    int64_t k;
+    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OOO|O$OO:product_topk", names, &from[QUERIES], &from[DATABASE], &wanted,
+                                     &from[BIAS], &from[SEARCH], &from[LEAVE_OUT]))
         return NULL;
-    PyObject *held = convert(state, "product_arguments", from, COUNT, NULL);
+    PyObject *held = convert(state, "product_arguments", from, ARRAYS + 1, NULL);
     if (held == NULL) return NULL;
-    PyObject *result = st_py_is_tensor(state, from[X]) || st_py_is_tensor(state, from[WEIGHTS])
-                           ? call_for_tensors("_product_topk", PyTuple_Pack(4, from[X], from[WEIGHTS], wanted, from[BIAS]), PyDict_New())
-                           : product_of_arrays(state, from[X], from[WEIGHTS], wanted, from[BIAS]);
+    search made = {.queries_name = "x", .database_name = "weights", .has_bias = from[BIAS] != Py_None};
+    if (st_py_is_tensor(state, from[QUERIES]) || st_py_is_tensor(state, from[DATABASE]))
+        result = call_for_tensors("_product_topk", PyTuple_Pack(4, from[QUERIES], from[DATABASE], wanted, from[BIAS]),
+                                  Py_BuildValue("{sOsO}", "search", from[SEARCH], "leave_out", from[LEAVE_OUT]));
+    else if (st_py_read_integer(wanted, "k", &k) == 0)
+        result = search_arrays(state, from, ST_NEAREST_DOT, k, &made, answer);
     Py_DECREF(held);
     return result;
 }

@@ -99,9 +99,8 @@ static st_status run(st_context *engine, const sampling *made, const results *to
 }
 
 static int run_released(st_py_state *state, const sampling *made, const results *to) {
-    const int are_same =
-        st_py_array_check_same(state, &made->logits, "logits") == 0 &&
-        (made->options.leave_out.held == NULL || st_py_array_check_same(state, &made->options.leave_out.array, "leave_out") == 0);
+    const int are_same = st_py_array_check_same(state, &made->logits, "logits") == 0 &&
+                         !st_py_picked_has_moved(state, &made->options.leave_out, "leave_out");
     st_py_context *context = are_same ? st_py_context_enter_here(state) : NULL;
     if (context == NULL) return -1;
     PyThreadState *thread = PyEval_SaveThread();

@@ -119,9 +119,9 @@ static int read_seeds(PyObject *given, int64_t rows, st_sampling *sampling) {
 /* ---- tokens ---------------------------------------------------------------------------------------------------------------- */
 
 static int read_leave_out(st_py_state *state, PyObject *given, int64_t rows, int64_t cols, st_py_sampling *to) {
-    const st_py_pickable tokens = {.name = "leave_out", .each = "row", .batch = rows, .length = cols, .takes_mask = 1};
+    const st_py_pickable tokens = {.name = "leave_out", .each = "row", .batch = rows, .length = cols, .kept_masks = ST_PY_ALL_MASKS};
     st_sampling *sampling = to->sampling;
-    if (st_py_pick(state, given, &tokens, &to->leave_out) < 0 || st_py_warn_of_integer_mask(&tokens, &to->leave_out) < 0) return -1;
+    if (st_py_pick_filter(state, given, &tokens, &to->leave_out) < 0) return -1;
     for (int64_t row = 0; row < rows; row++)
         sampling[row].leave_out = st_py_picked_row(&to->leave_out, row, &sampling[row].leave_out_count);
     return 0;

@@ -3,7 +3,7 @@
 #ifndef ST_PY_SAMPLING_OPTIONS_H
 #define ST_PY_SAMPLING_OPTIONS_H
 
-#include "search/index_filter.h"
+#include "arrays/index_filter.h"
 
 /* The arguments of a call, as borrowed references. Omitted ones are NULL. */
 typedef struct st_py_sampling_words {

@@ -23,10 +23,10 @@ static matrix matrix_of(const st_py_array *array) {
 
 static int is_wide_integer(st_dtype dtype) { return dtype == ST_I64 || dtype == ST_U64; }
 
-/* Whether float32 lacks some values of this dtype. The others convert exactly. */
-static int is_wider_than_float32(st_dtype dtype) { return dtype == ST_F64 || dtype == ST_I32 || dtype == ST_U32 || is_wide_integer(dtype); }
+/* Whether float32 lacks some values of a dtype that the engine searches. The others convert exactly. */
+static int is_wider_than_float32(st_dtype dtype) { return dtype == ST_F64 || dtype == ST_I32 || dtype == ST_U32; }
 
-/* Returns an element of such a dtype. */
+/* Returns an element of such a dtype, or a 64-bit integer. */
 static double element_at(const st_py_array *array, int64_t offset) {
     const void *data = array->data;
     switch (array->dtype) {
@@ -108,15 +108,60 @@ static int is_moved(const st_py_array *array, double tolerance, int counts_overf
 }
 
 PyObject *st_py_is_moved_by_float32(PyObject *module, PyObject *arguments) {
-    PyObject *vectors = NULL;
+    st_py_state *state = st_py_state_of(module);
+    PyObject *vectors = NULL, *result = NULL;
+    const char *name = NULL;
     double tolerance = 0;
     int counts_overflow = 0;
     st_py_array array;
-    if (!PyArg_ParseTuple(arguments, "Odp", &vectors, &tolerance, &counts_overflow)) return NULL;
-    if (st_py_array_import(st_py_state_of(module), vectors, "vectors", 0, &array) < 0) return NULL;
+    if (!PyArg_ParseTuple(arguments, "Osdp", &vectors, &name, &tolerance, &counts_overflow)) return NULL;
+    if (st_py_array_import(state, vectors, name, 0, &array) < 0) return NULL;
 
     const int has_vectors = array.dims == 1 || array.dims == 2; /* otherwise, adding them raises the error */
-    const int result = has_vectors && is_wider_than_float32(array.dtype) && is_moved(&array, tolerance, counts_overflow);
+    if (!has_vectors || st_py_convert_wide_integers(state, &array, name, ST_NEAREST_L2) == 0)
+        result = PyBool_FromLong(has_vectors && is_wider_than_float32(array.dtype) && is_moved(&array, tolerance, counts_overflow));
     st_py_array_release(&array);
-    return PyBool_FromLong(result);
+    return result;
+}
+
+static int narrow_vector(double *vector, size_t cols, double tolerance, float *floats) {
+    int is_exact = 1, has_normal = 0;
+    for (size_t col = 0; col < cols; col++) {
+        const double size = fabs(vector[col]);
+        if (size > FLT_MAX && isfinite(size)) return 0;
+        floats[col] = (float)vector[col];
+        const double moved = fabs(floats[col] - vector[col]); /* NaN unless the element is finite */
+        if (moved > tolerance) return 0;
+        is_exact &= !(moved > 0);
+        has_normal |= size >= FLT_MIN;
+    }
+    if (!is_exact && !has_normal) return 0;
+    for (size_t col = 0; col < cols; col++) vector[col] = floats[col];
+    return 1;
+}
+
+PyObject *st_py_narrow_vectors(PyObject *module, PyObject *arguments) {
+    Py_buffer doubles, floats;
+    Py_ssize_t cols = 0;
+    double tolerance = 0;
+    (void)module;
+    if (!PyArg_ParseTuple(arguments, "w*w*nd", &doubles, &floats, &cols, &tolerance)) return NULL;
+    const Py_ssize_t count = doubles.len / (Py_ssize_t)sizeof(double);
+    const int fits = cols > 0 && count % cols == 0 && floats.len == count * (Py_ssize_t)sizeof(float);
+    int are_all_narrow = 1;
+    for (Py_ssize_t at = 0; fits && at < count; at += cols)
+        are_all_narrow &= narrow_vector((double *)doubles.buf + at, (size_t)cols, tolerance, (float *)floats.buf + at);
+    PyBuffer_Release(&floats);
+    PyBuffer_Release(&doubles);
+    return fits ? PyBool_FromLong(are_all_narrow) : PyErr_Format(PyExc_ValueError, "the buffers do not hold the same whole vectors");
+}
+
+PyObject *st_py_has_huge_numbers(PyObject *module, PyObject *doubles) {
+    Py_buffer buffer;
+    int has_huge = 0;
+    (void)module;
+    if (PyObject_GetBuffer(doubles, &buffer, PyBUF_SIMPLE) < 0) return NULL;
+    for (size_t i = 0; i < (size_t)buffer.len / sizeof(double); i++) has_huge |= fabs(((const double *)buffer.buf)[i]) >= 0x1p53;
+    PyBuffer_Release(&buffer);
+    return PyBool_FromLong(has_huge);
 }

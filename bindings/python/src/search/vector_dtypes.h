@@ -12,9 +12,19 @@
 int st_py_convert_wide_integers(const st_py_state *state, st_py_array *array, const char *name, int32_t metric);
 
 /*
- * Takes vectors, a tolerance and a flag. Returns whether rounding to float32 would move an element by more than the tolerance. An element
- * that would overflow counts only with the flag.
+ * Takes vectors, their name, a tolerance and a flag. Returns whether rounding to float32 would move an element by more than the tolerance.
+ * An element that would overflow counts only with the flag. Raises ValueError for an integer that even float64 would round.
  */
 PyObject *st_py_is_moved_by_float32(PyObject *module, PyObject *arguments);
+
+/*
+ * Takes a buffer of doubles, one of as many floats, the length of a vector and a tolerance. Rounds each vector in place to float32, unless
+ * that would move an element by more than the tolerance, or all its elements would underflow. Returns whether it has rounded all vectors,
+ * which the floats then hold.
+ */
+PyObject *st_py_narrow_vectors(PyObject *module, PyObject *arguments);
+
+/* Takes a buffer of doubles. Returns whether one is so large that it may be a rounded integer. */
+PyObject *st_py_has_huge_numbers(PyObject *module, PyObject *doubles);
 
 #endif

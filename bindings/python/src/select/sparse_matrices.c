@@ -2,6 +2,7 @@
 /* sparse_matrices.c - see sparse_matrices.h. A matrix arrives as (dtype, index dtype, columns, indptr, indices, data), all contiguous. */
 #include "select/sparse_matrices.h"
 
+#include "arrays/index_filter.h"
 #include "common/arguments.h"
 #include "common/failing.h"
 #include "spiraltorch/sparse.h"
@@ -10,6 +11,7 @@
 typedef struct call {
     st_csr matrices[2];
     Py_buffer arrays[2][3], values, columns;
+    st_py_picked search, leave_out; /* of a product */
 } call;
 
 static int read_matrix(PyObject *given, call *held, int which) {
@@ -32,6 +34,18 @@ static int read_matrix(PyObject *given, call *held, int which) {
     return 0;
 }
 
+static int read_filter(st_py_state *state, PyObject *given, const char *name, const call *held, st_py_picked *picked) {
+    const st_py_pickable columns = {
+        .name = name, .each = "row of a", .batch = held->matrices[0].rows, .length = held->matrices[1].cols, .kept_masks = ST_PY_ALL_MASKS};
+    return st_py_pick_filter(state, given, &columns, picked);
+}
+
+static st_column_filter filter_of(const st_py_picked *picked) {
+    if (picked->mask != NULL) return (st_column_filter){.mask = picked->mask, .mask_stride = picked->mask_stride};
+    if (picked->numbers == NULL) return (st_column_filter){.count = 0};
+    return (st_column_filter){.columns = picked->numbers, .count = picked->count, .ends = picked->ends};
+}
+
 /* Runs the selection if `request` is given, and otherwise the product. */
 static int run(st_py_state *state, const call *held, const st_rank_request *request, int64_t k, double threshold) {
     const st_csr *first = &held->matrices[0];
@@ -39,13 +53,19 @@ static int run(st_py_state *state, const call *held, const st_rank_request *requ
         PyErr_SetString(PyExc_ValueError, "the outputs are too small");
         return -1;
     }
+    if (st_py_picked_has_moved(state, &held->search, "search") || st_py_picked_has_moved(state, &held->leave_out, "leave_out")) return -1;
+    const st_product_filters filters = {sizeof filters, filter_of(&held->search), filter_of(&held->leave_out)};
     st_py_context *context = st_py_context_enter_here(state);
     if (context == NULL) return -1;
     st_context *engine = st_py_context_engine(context);
     PyThreadState *thread = PyEval_SaveThread();
-    const st_status status = request != NULL
-                                 ? st_sparse_rank(engine, request, first, held->values.buf, held->columns.buf)
-                                 : st_sparse_product_topk(engine, first, first + 1, k, threshold, held->values.buf, held->columns.buf);
+    st_status status;
+    if (request != NULL)
+        status = st_sparse_rank(engine, request, first, held->values.buf, held->columns.buf);
+    else if (held->search.is_given || held->leave_out.is_given)
+        status = st_sparse_product_topk_with(engine, first, first + 1, k, threshold, &filters, held->values.buf, held->columns.buf);
+    else
+        status = st_sparse_product_topk(engine, first, first + 1, k, threshold, held->values.buf, held->columns.buf);
     return st_py_end_call(state, context, thread, status);
 }
 
@@ -53,6 +73,8 @@ static PyObject *finish(call *held, int failed) {
     for (int i = 0; i < 6; i++) PyBuffer_Release(&held->arrays[i / 3][i % 3]);
     PyBuffer_Release(&held->values);
     PyBuffer_Release(&held->columns);
+    st_py_picked_free(&held->search);
+    st_py_picked_free(&held->leave_out);
     return failed ? NULL : Py_NewRef(Py_None);
 }
 
@@ -72,13 +94,17 @@ static PyObject *sparse_rank(PyObject *module, PyObject *arguments) {
 
 static PyObject *sparse_product_topk(PyObject *module, PyObject *arguments) {
     call held = {0};
-    PyObject *a, *b;
+    st_py_state *state = st_py_state_of(module);
+    PyObject *a, *b, *search, *leave_out;
     long long k;
     double threshold;
-    if (!PyArg_ParseTuple(arguments, "O!O!Ldw*w*", &PyTuple_Type, &a, &PyTuple_Type, &b, &k, &threshold, &held.values, &held.columns))
+    if (!PyArg_ParseTuple(arguments, "O!O!LdOOw*w*", &PyTuple_Type, &a, &PyTuple_Type, &b, &k, &threshold, &search, &leave_out,
+                          &held.values, &held.columns))
         return NULL;
     return finish(&held, read_matrix(a, &held, 0) < 0 || read_matrix(b, &held, 1) < 0 ||
-                             run(st_py_state_of(module), &held, NULL, k, threshold) < 0);
+                             read_filter(state, search, "search", &held, &held.search) < 0 ||
+                             read_filter(state, leave_out, "leave_out", &held, &held.leave_out) < 0 ||
+                             run(state, &held, NULL, k, threshold) < 0);
 }
 
 PyMethodDef st_py_sparse_functions[] = {

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* index_filter.c - see index_filter.h. */
-#include "search/index_filter.h"
+#include "arrays/index_filter.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "arrays/layout.h"
 #include "common/arguments.h"
+#include "common/callbacks.h"
 #include "common/failing.h"
 #include "common/narrow.h"
 
@@ -76,6 +77,12 @@ static int add_mask(const uint8_t *mask, int64_t length, st_py_picked *picked) {
 
 /* ---- one list -------------------------------------------------------------------------------------------------------------- */
 
+static int refuse_padding(const st_py_pickable *from) {
+    PyErr_Format(PyExc_ValueError, "%s: a list has -1; give %lld for the last one, or pass an array, in which -1 is padding", from->name,
+                 (long long)from->length - 1);
+    return -1;
+}
+
 /* Adds what a sequence of numbers, or of booleans alone, picks. */
 static int add_sequence(const st_py_state *state, PyObject *list, const st_py_pickable *from, st_py_picked *picked) {
     const Py_ssize_t count = PySequence_Size(list);
@@ -92,7 +99,7 @@ static int add_sequence(const st_py_state *state, PyObject *list, const st_py_pi
             failed = truth < 0;
         } else if (!failed) {
             are_booleans = 0;
-            failed = st_py_read_integer(item, from->name, to) < 0;
+            failed = st_py_read_integer(item, from->name, to) < 0 || (*to == -1 && from->refuses_padding && refuse_padding(from) < 0);
         }
         Py_XDECREF(item);
         if (failed) return -1;
@@ -171,7 +178,7 @@ static int take_array(const st_py_array *array, int has_mask, const st_py_pickab
     if ((has_mask && check_length(from, width) < 0) || (array->dims > 1 && set_ends(from, lists, picked) < 0)) return -1;
     const char *data = pack(array, &copy);
     int failed = data == NULL;
-    if (has_mask && from->takes_mask) {
+    if (has_mask && (from->kept_masks == ST_PY_ALL_MASKS || (from->kept_masks == ST_PY_MASKS_PER_ROW && lists > 1))) {
         picked->copy = (uint8_t *)copy;
         picked->mask = (const uint8_t *)data;
         picked->mask_stride = array->dims > 1 ? width : 0;
@@ -191,7 +198,9 @@ static int read_list(st_py_state *state, PyObject *given, const st_py_pickable *
 /* By way of Python's own numbers: for arrays on a device. */
 static int read_by_list(st_py_state *state, PyObject *given, const st_py_pickable *from, st_py_picked *picked) {
     PyObject *list = PyObject_CallMethod(given, "tolist", NULL);
-    const int failed = list == NULL || read_list(state, list, from, picked) < 0;
+    st_py_pickable of_array = *from;
+    of_array.refuses_padding = 0;
+    const int failed = list == NULL || read_list(state, list, &of_array, picked) < 0;
     Py_XDECREF(list);
     return failed ? -1 : 0;
 }
@@ -222,56 +231,47 @@ static int read_array(st_py_state *state, PyObject *given, const st_py_pickable 
 
 /* ---- sparse matrices ------------------------------------------------------------------------------------------------------- */
 
-int st_py_is_sparse(PyObject *given) { return !is_sequence(given) && PyObject_HasAttrString(given, "tocsr"); }
+int st_py_is_sparse(st_py_state *state, PyObject *given) {
+    if (is_sequence(given) || PyLong_Check(given) || st_py_numpy_is_array(state, given)) return 0;
+    if (PyObject_HasAttrString(given, "tocsr")) return 1;
+    PyObject *layout = PyObject_GetAttrString(given, "layout");
+    PyObject *text = layout == NULL ? NULL : PyObject_Str(layout);
+    const char *name = text == NULL ? NULL : PyUnicode_AsUTF8AndSize(text, NULL);
+    const int is_sparse = name != NULL && strstr(name, "torch.sparse_") != NULL;
+    Py_XDECREF(text);
+    Py_XDECREF(layout);
+    PyErr_Clear();
+    return is_sparse;
+}
 
-static int read_member(st_py_state *state, PyObject *matrix, const char *member, const st_py_pickable *from, st_py_picked *picked) {
+/* Reads the ends of the rows' lists. There is one for each row of the matrix, and they ascend to the number of its columns. */
+static int read_ends(st_py_state *state, PyObject *given, const st_py_pickable *from, st_py_picked *picked) {
     const st_py_pickable alone = {.name = from->name, .each = from->each, .batch = -1, .length = -1};
-    PyObject *numbers = PyObject_GetAttrString(matrix, member);
-    const int failed = numbers == NULL || (is_sequence(numbers) ? add_sequence(state, numbers, &alone, picked)
-                                                                : read_array(state, numbers, &alone, picked)) < 0;
-    Py_XDECREF(numbers);
+    st_py_picked ends = {0};
+    const int failed = read_array(state, given, &alone, &ends) < 0 || set_ends(from, ends.count, picked) < 0;
+    if (!failed && ends.count > 0) memcpy(picked->ends, ends.numbers, (size_t)ends.count * sizeof *ends.numbers);
+    st_py_picked_free(&ends);
     return failed ? -1 : 0;
 }
 
-static int check_csr(st_py_state *state, PyObject *matrix, const st_py_pickable *from) {
-    PyObject *format = PyObject_GetAttrString(matrix, "format");
-    const int is_csr = format != NULL && PyUnicode_Check(format) && PyUnicode_CompareWithASCIIString(format, "csr") == 0;
-    if (format != NULL && !is_csr)
-        PyErr_Format(PyExc_TypeError, "%s: has the sparse format %R; give %s.tocsr()", from->name, format, from->name);
-    Py_XDECREF(format);
-    st_py_picked shape = {0};
-    int failed = !is_csr || read_member(state, matrix, "shape", from, &shape) < 0;
-    if (!failed && from->length >= 0 && shape.count > 0 && shape.numbers[shape.count - 1] != from->length) {
-        PyErr_Format(PyExc_ValueError, "%s: the sparse matrix has %lld columns; expected %lld", from->name,
-                     (long long)shape.numbers[shape.count - 1], (long long)from->length);
-        failed = 1;
-    }
-    st_py_picked_free(&shape);
+/* Each row picks the columns of its entries. A 1-D array serves the whole batch. */
+static int read_sparse(st_py_state *state, PyObject *matrix, const st_py_pickable *from, st_py_picked *picked) {
+    const st_py_pickable alone = {.name = from->name, .each = from->each, .batch = -1, .length = -1};
+    PyObject *columns, *ends;
+    PyObject *lists = st_py_call_with("spiraltorch._search.sparse_filters", "columns_of", "(OsLi)", matrix, from->name,
+                                      (long long)from->length, from->batch < 0);
+    const int failed = lists == NULL || !PyArg_ParseTuple(lists, "OO", &columns, &ends) || read_array(state, columns, &alone, picked) < 0 ||
+                       (ends != Py_None && read_ends(state, ends, from, picked) < 0);
+    Py_XDECREF(lists);
     return failed ? -1 : 0;
-}
-
-/* Each row picks the columns of its stored entries. */
-static int read_csr(st_py_state *state, PyObject *matrix, const st_py_pickable *from, st_py_picked *picked) {
-    st_py_picked starts = {0};
-    int failed = check_csr(state, matrix, from) < 0 || read_member(state, matrix, "indptr", from, &starts) < 0 ||
-                 read_member(state, matrix, "indices", from, picked) < 0 || set_ends(from, starts.count - 1, picked) < 0;
-    int is_valid = !failed && starts.numbers[0] == 0;
-    for (int64_t row = 0; is_valid && row < from->batch; row++) {
-        picked->ends[row] = starts.numbers[row + 1];
-        is_valid = starts.numbers[row] <= picked->ends[row] && picked->ends[row] <= picked->count;
-    }
-    if (is_valid) picked->count = starts.numbers[from->batch];
-    if (!failed && !is_valid) PyErr_Format(PyExc_ValueError, "%s: its indptr does not ascend from 0 within its indices", from->name);
-    st_py_picked_free(&starts);
-    return is_valid ? 0 : -1;
 }
 
 /* ---- all that may be given --------------------------------------------------------------------------------------------------- */
 
 /* Whether a sequence has lists, and not numbers. */
-static int is_nested(PyObject *list) {
+static int is_nested(st_py_state *state, PyObject *list) {
     PyObject *first = PySequence_Size(list) > 0 ? PySequence_GetItem(list, 0) : NULL;
-    const int nested = first != NULL && !PyLong_Check(first) && PyObject_Size(first) >= 0;
+    const int nested = first != NULL && !PyLong_Check(first) && (st_py_is_sparse(state, first) || PyObject_Size(first) >= 0);
     Py_XDECREF(first);
     PyErr_Clear();
     return nested;
@@ -282,8 +282,10 @@ static int is_collection(PyObject *object) { return PyAnySet_Check(object) || Py
 
 /* What one row picks. */
 static int add_one(st_py_state *state, PyObject *given, const st_py_pickable *from, st_py_picked *picked) {
-    const st_py_pickable alone = {.name = from->name, .each = from->each, .batch = -1, .length = from->length};
+    const st_py_pickable alone = {
+        .name = from->name, .each = from->each, .batch = -1, .length = from->length, .refuses_padding = from->refuses_padding};
     if (is_sequence(given)) return add_sequence(state, given, &alone, picked);
+    if (st_py_is_sparse(state, given)) return read_sparse(state, given, &alone, picked);
     if (!is_collection(given)) return read_array(state, given, &alone, picked);
     PyObject *items = PySequence_List(given);
     const int failed = items == NULL || add_sequence(state, items, &alone, picked) < 0;
@@ -292,7 +294,7 @@ static int add_one(st_py_state *state, PyObject *given, const st_py_pickable *fr
 }
 
 static int read_list(st_py_state *state, PyObject *given, const st_py_pickable *from, st_py_picked *picked) {
-    if (!is_nested(given)) return add_one(state, given, from, picked);
+    if (!is_nested(state, given)) return add_one(state, given, from, picked);
     const Py_ssize_t lists = PySequence_Size(given);
     if (set_ends(from, lists, picked) < 0) return -1;
     for (Py_ssize_t i = 0; i < lists; i++) {
@@ -310,20 +312,81 @@ int st_py_pick(st_py_state *state, PyObject *given, const st_py_pickable *from, 
     if (given == NULL || given == Py_None) return 0;
     picked->is_given = 1;
     if (is_sequence(given)) return read_list(state, given, from, picked);
-    if (st_py_is_sparse(given)) return read_csr(state, given, from, picked);
+    if (st_py_is_sparse(state, given)) return read_sparse(state, given, from, picked);
     return is_collection(given) ? add_one(state, given, from, picked) : read_array(state, given, from, picked);
 }
 
-int st_py_warn_of_integer_mask(const st_py_pickable *from, const st_py_picked *picked) {
+/* ---- filters ----------------------------------------------------------------------------------------------------------------- */
+
+/* With up to two candidates, a mask of integers is also an ordinary list. */
+enum { MIN_MASK_LENGTH = 3 };
+
+/*
+ * Whether lists of `width` integers each are a mask or a table of ratings: over half of the integers are 0 or 1, and one of these repeats
+ * within a list. Repeats alone prove nothing, since a bootstrap sample has them.
+ */
+static int looks_like_mask(const int64_t *numbers, const int64_t *ends, int64_t lists, int64_t width) {
+    for (int64_t list = 0; list < lists && ends != NULL; list++)
+        if (ends[list] != (list + 1) * width) return 0;
+
+    int64_t zeros_and_ones = 0;
+    int has_repeat = 0;
+    for (int64_t list = 0; list < lists; list++, numbers += width) {
+        int64_t zeros = 0, ones = 0;
+        for (int64_t i = 0; i < width; i++) {
+            zeros += numbers[i] == 0;
+            ones += numbers[i] == 1;
+        }
+        has_repeat |= zeros > 1 || ones > 1;
+        zeros_and_ones += zeros + ones;
+    }
+    return has_repeat && zeros_and_ones > lists * width / 2;
+}
+
+int st_py_refuse_mask_as_ids(const char *name, const int64_t *ids, int64_t count, const int64_t *ends, int64_t lists, int64_t vectors) {
+    /* A mask by id is longer than the index if vectors have been removed. */
+    if (vectors < MIN_MASK_LENGTH || lists == 0 || count / lists < vectors || !looks_like_mask(ids, ends, lists, count / lists)) return 0;
+    PyErr_Format(PyExc_ValueError,
+                 "%s: looks like a mask, but integers are ids; for a mask, pass the ids that it selects, such as "
+                 "index.ids()[mask.astype(bool)], or scipy.sparse.csr_array(mask) for one mask per query; for a list of ids, drop its "
+                 "repeats with numpy.unique",
+                 name);
+    return -1;
+}
+
+static void drop_padding(int64_t lists, st_py_picked *picked) {
+    int64_t kept = 0;
+    for (int64_t list = 0, i = 0; list < lists; list++) {
+        for (const int64_t end = picked->is_for_each ? picked->ends[list] : picked->count; i < end; i++) {
+            picked->numbers[kept] = picked->numbers[i];
+            kept += picked->numbers[i] != -1;
+        }
+        if (picked->is_for_each) picked->ends[list] = kept;
+    }
+    picked->count = kept;
+}
+
+int st_py_pick_filter(st_py_state *state, PyObject *given, const st_py_pickable *from, st_py_picked *picked) {
+    st_py_pickable strictly = *from;
+    strictly.refuses_padding = 1;
+    if (st_py_pick(state, given, &strictly, picked) < 0) return -1;
+    if (picked->count == 0) return 0;
+
     const int64_t lists = picked->is_for_each ? from->batch : 1;
-    /* With up to two candidates, such a list is also an ordinary list of indices. */
-    if (from->length <= 2 || picked->count == 0 || picked->count / lists != from->length) return 0;
-    for (int64_t i = 0; i < picked->count; i++)
-        if (picked->numbers[i] != 0 && picked->numbers[i] != 1) return 0;
-    return PyErr_WarnFormat(PyExc_UserWarning, 1,
-                            "%s: looks like a mask, but integers are read as indices, here only 0 and 1; for a mask, pass booleans, "
-                            "such as numpy.asarray(%s, bool)",
-                            from->name, from->name);
+    const int has_all_entries = from->length >= MIN_MASK_LENGTH && picked->count / lists == from->length;
+    if (has_all_entries && looks_like_mask(picked->numbers, picked->ends, lists, from->length)) {
+        PyErr_Format(PyExc_ValueError,
+                     "%s: looks like a mask, but integers are indices; for a mask, pass booleans, such as %s.astype(bool); for a list of "
+                     "indices, drop its repeats with numpy.unique",
+                     from->name, from->name);
+        return -1;
+    }
+    drop_padding(lists, picked);
+    return 0;
+}
+
+int st_py_picked_has_moved(const st_py_state *state, const st_py_picked *picked, const char *name) {
+    return picked->held != NULL && st_py_array_check_same(state, &picked->array, name) < 0;
 }
 
 /* The shape of a list of numbers, or of lists that were read one after the other. */

@@ -5,11 +5,14 @@
 
 #include "arrays/arrays.h"
 
+enum { ST_PY_NO_MASKS, ST_PY_MASKS_PER_ROW, ST_PY_ALL_MASKS };
+
 /* Describes what a filter argument selects from. */
 typedef struct st_py_pickable {
     const char *name, *each; /* the argument's name, and the batch unit: "row" or "query" */
     int64_t batch, length;   /* the batch size, and the number of candidates; length -1 rejects booleans */
-    int32_t takes_mask;      /* 1: a boolean array stays a mask; 0: it is converted to indices */
+    int32_t kept_masks;      /* which boolean arrays stay masks; the others are converted to indices */
+    int32_t refuses_padding; /* 1: -1 in a Python list is an error */
 } st_py_pickable;
 
 /* A parsed filter. All zero means no filter. */
@@ -25,7 +28,7 @@ typedef struct st_py_picked {
 } st_py_picked;
 
 /*
- * Reads indices or booleans from a list, a set, an array, a list with one of these per batch row, or a CSR matrix. A mask has
+ * Reads indices or booleans from a list, a set, an array, a list with one of these per batch row, or a sparse matrix. A mask has
  * `length` entries. Indices are not range-checked. None gives an empty filter. Raises TypeError or ValueError with the argument's name.
  * Call st_py_picked_free afterward, even on failure.
  */
@@ -33,13 +36,22 @@ int st_py_pick(st_py_state *state, PyObject *given, const st_py_pickable *from, 
 void st_py_picked_free(st_py_picked *picked);
 
 /*
- * Warns if the indices look like a mask of integers: every list has `length` entries, all of them 0 or 1. They remain indices. Returns 0,
- * or -1 if the warning was raised as an exception.
+ * st_py_pick for `search` and `leave_out`. It also refuses integers that look like a mask. -1 in an array is the padding of a result, and
+ * is dropped. In a Python list it may mean the last candidate, and is an error.
  */
-int st_py_warn_of_integer_mask(const st_py_pickable *from, const st_py_picked *picked);
+int st_py_pick_filter(st_py_state *state, PyObject *given, const st_py_pickable *from, st_py_picked *picked);
 
-/* Whether an object is one of SciPy's sparse matrices or arrays, in any format. */
-int st_py_is_sparse(PyObject *given);
+/*
+ * Raises ValueError and returns -1 if ids look like a mask for an index of `vectors` vectors. There are `count` ids in `lists` lists, and
+ * ends may be NULL for one list.
+ */
+int st_py_refuse_mask_as_ids(const char *name, const int64_t *ids, int64_t count, const int64_t *ends, int64_t lists, int64_t vectors);
+
+/* Returns 1 if a mask that is read in place no longer has its memory, with an exception. */
+int st_py_picked_has_moved(const st_py_state *state, const st_py_picked *picked, const char *name);
+
+/* Whether an object is a sparse matrix of SciPy's, in any format, or a sparse tensor. */
+int st_py_is_sparse(st_py_state *state, PyObject *given);
 
 /* Reads integers of any shape in C order: a scalar, a list, a list of equal-length lists, or an array. */
 int st_py_pick_shaped(st_py_state *state, PyObject *given, const char *name, st_py_picked *picked, int32_t *dims, int64_t *shape);
