@@ -1,20 +1,9 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// precision.test.mjs - an index converts 64-bit integers exactly or throws, warns when float32 is too coarse, and reads
-// its own half-precision vectors.
+// precision.test.mjs - an index rounds only to a dtype that its user chose, reads no mask as ids, and pads queries without neighbors.
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { load } from '../../build/web/package/spiraltorch.js';
 import { numberOf } from './reference.mjs';
-
-const PACKAGE = new URL('../../build/web/package/spiraltorch.js', import.meta.url);
-
-/** Runs code in a new process, because the warning comes once. Returns the names of the arguments that it warned of. */
-function warningsOf(code, warning = /^(\w+): .*wrong neighbors.*Float64Array/gm) {
-    const program = `console.warn = console.log; const st = await (await import('${PACKAGE}')).load({ gpu: false }); ${code}`;
-    const printed = execFileSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' });
-    return [...printed.matchAll(warning)].map((match) => match[1]);
-}
 
 test('64-bit integers are searched as float64', async () => {
     const st = await load({ gpu: false }), base = 2n ** 40n;
@@ -23,49 +12,72 @@ test('64-bit integers are searched as float64', async () => {
     assert.throws(() => index.add(BigInt64Array.of(2n ** 53n + 1n)), { name: 'RangeError', message: /^vectors: 9007199254740993 would be rounded/ });
 });
 
-test('rounding to float32 warns once', () => {
-    assert.deepEqual(warningsOf('(await st.index([[2460000.55]])).add([2460000.6])'), ['x']);
-    assert.deepEqual(warningsOf('(await st.index([[1]])).add([2460000.6])'), ['vectors']);
-    assert.deepEqual(warningsOf('(await st.index([[1]])).search([2460000.6], 1)'), ['queries']);
-    assert.deepEqual(warningsOf('(await st.index([[1e6], [0.1]])).add([32767.999])'), []);
-    assert.deepEqual(warningsOf('(await st.index({ data: Float64Array.of(2460000.55), shape: [1, 1] })).add([2460000.6])'), []);
+test('plain arrays make a float64 index, and Float32Arrays a float32 one', async () => {
+    const st = await load({ gpu: false }), later = await st.index([]);
+    later.add([139.767125]);
+    assert.deepEqual(later.get(0), Float64Array.of(139.767125));
+    assert.deepEqual((await st.index([[35.5, 139.75]])).get(0), Float64Array.of(35.5, 139.75));
+    assert.deepEqual((await st.index([Float32Array.of(0.1)])).get(0), Float32Array.of(0.1));
+    assert.deepEqual((await st.index([Float32Array.of(1), [0.1]])).get(1), Float64Array.of(0.1));
+});
+
+test('a float32 index keeps six decimals for l2, and just rounds for the other metrics', async () => {
+    const st = await load({ gpu: false }), index = await st.index([Float32Array.of(1)]);
+    for (const vectors of [[[0.5], [139.767125]], Float64Array.of(139.767125), Int32Array.of(2 ** 24 + 1)]) {
+        assert.throws(() => index.add(vectors), { name: 'RangeError', message: /Float32Array.*float64/ });
+    }
+    assert.equal(index.rows, 1);
+    index.add([[31.123456789], [100000], [NaN]]);
+    for (const metric of ['dot', 'cosine']) {
+        const other = await st.index([Float32Array.of(1)], { metric });
+        assert.deepEqual(other.get(other.add([139.767125])[0]), Float32Array.of(139.767125));
+    }
+});
+
+test('a float32 index rounds each plain query unless that moves it too far', async () => {
+    const st = await load({ gpu: false }), index = await st.index([0.1, 5e6, 5e6 + 0.5].map((x) => Float32Array.of(x)));
+    const { values, indices } = index.search([[0.1], [5e6 + 0.4]], 1);
+    assert.deepEqual([[...indices], [...values]], [[0, 2], [0, (5e6 + 0.4 - (5e6 + 0.5)) ** 2]]);
+    const directions = await st.index([Float32Array.of(0, 1), Float32Array.of(1, 0)], { metric: 'cosine' });
+    assert.deepEqual([...directions.search([1e-60, 0], 1).indices], [1]);
 });
 
 for (const dtype of ['f16', 'bf16']) {
-    test(`every index reads a result of get() in ${dtype} as its numbers`, async () => {
+    test(`get() of an index in ${dtype} returns its numbers`, async () => {
         const st = await load({ gpu: false }), bits = Uint16Array.from({ length: 65536 }, (_, i) => i);
         const finite = bits.filter((each) => Number.isFinite(numberOf(dtype, each))), cols = finite.length / 4;
-        const source = await st.index({ data: finite, dtype, shape: [4, cols] });
-        const numbers = Float64Array.from(source.get(1), (each) => numberOf(dtype, each));
-        assert.deepEqual(source.get(1), finite.slice(cols, 2 * cols));
-
-        const doubles = await st.index({ data: new Float64Array(cols), shape: [1, cols] });
-        const forms = [(vector) => vector, (vector) => [vector], (data) => ({ data }), (data) => ({ data, dims: [1, cols] }),
-            (vector) => ({ data: [vector] }), (vector) => [Array(cols).fill(0), vector]];
-        for (const form of forms) {
-            assert.deepEqual(doubles.get(doubles.add(form(source.get(1))).at(-1)), numbers);
-            assert.deepEqual(source.get(source.add(form(source.get(1))).at(-1)), source.get(1));
-            const { values, indices } = source.search(form(source.get(2)), 1);
-            assert.deepEqual([values.at(-1), indices.at(-1)], [0, 2]);
-        }
+        const index = await st.index({ data: finite, dtype, shape: [4, cols] });
         for (let row = 0; row < 4; row++) {
-            const copy = await st.index([source.get(row)]);
-            assert.deepEqual(copy.get(0), Float32Array.from(source.get(row), (each) => numberOf(dtype, each)));
+            assert.deepEqual(index.get(row), Float32Array.from(finite.subarray(row * cols, (row + 1) * cols), (each) => numberOf(dtype, each)));
         }
-        assert.deepEqual(doubles.get(doubles.add({ data: source.get(1), dtype: 'u16' })[0]), Float64Array.from(source.get(1)));
+        assert.deepEqual(index.get(index.add(index.get(1).slice())[0]), index.get(1));
+    });
+
+    test(`an index in ${dtype} takes a Uint16Array only with its dtype`, async () => {
+        const st = await load({ gpu: false }), data = Uint16Array.of(0x3c00), index = await st.index({ data, dtype, shape: [1, 1] });
+        for (const bare of [data, [data], { data }]) {
+            assert.throws(() => index.add(bare), { name: 'TypeError', message: /^vectors: .*dtype/ });
+            assert.throws(() => index.search(bare, 1), { name: 'TypeError', message: /^queries: .*dtype/ });
+        }
+        assert.equal(index.search({ data, dtype }, 1).values[0], 0);
+        assert.deepEqual(index.get(index.add({ data, dtype: 'u16' })[0]), Float32Array.of(0x3c00));
     });
 }
 
-test('any other Uint16Array holds integers, and a half-precision index warns of it once', async () => {
-    const st = await load({ gpu: false }), index = await st.index({ data: Float64Array.of(0), shape: [1, 1] });
-    const halves = await st.index({ data: Uint16Array.of(0x3c00), dtype: 'f16', shape: [1, 1] });
-    assert.deepEqual(index.get(index.add(halves.get(0).slice())[0]), Float64Array.of(0x3c00));
+test('integers that look like a mask are no ids', async () => {
+    const st = await load({ gpu: false }), index = await st.index([[0], [1], [2], [3]], { ids: [0, 1, 2, 3] }), mask = Uint8Array.of(0, 0, 1, 0);
+    const calls = [() => index.remove(mask), () => index.filter(mask), () => index.search([0], 1, { search: mask }),
+        () => index.search([0], 1, { leaveOut: [0, 5, 0, 0] })];
+    for (const call of calls) assert.throws(call, { name: 'RangeError', message: /mask.*new Set/ });
+    assert.equal(index.rows, 4);
+    for (const search of [[0, 0, 2, 3], [0, 1, 2, 3], [0, 0, 1]]) assert.deepEqual(index.search([0], 4, { search }).ids, [...new Set(search)]);
+});
 
-    const warningsFor = (dtype, code) => warningsOf(`const one = Uint16Array.of(1);
-        const index = await st.index({ data: one, dtype: '${dtype}', shape: [1, 1] }); ${code}`, /^(\w+): a Uint16Array is read as integers/gm);
-    assert.deepEqual(warningsFor('f16', 'index.search(one, 1); index.add(one)'), ['queries']);
-    assert.deepEqual(warningsFor('bf16', 'index.add([index.get(0), one])'), ['vectors']);
-    assert.deepEqual(warningsFor('f16', 'index.search({ data: one }, 1)'), ['queries']);
-    assert.deepEqual(warningsFor('f16', "index.search(index.get(0), 1); index.add({ data: one, dtype: 'u16' }); index.add([1])"), []);
-    assert.deepEqual(warningsFor('u16', 'index.search(one, 1); index.add(index.get(0))'), []);
+test('a query with NaN is padded to the longest result', async () => {
+    const st = await load({ gpu: false }), rows = [[0], [NaN], [2]], named = await st.index(rows, { ids: [...'abc'] });
+    const found = named.search([[NaN], [2]], 3);
+    assert.deepEqual(found, { values: Float64Array.of(NaN, NaN, 0, 4), indices: Int32Array.of(-1, -1, 2, 0), ids: [null, null, 'c', 'a'] });
+    assert.deepEqual(named.search([0], 3, { search: found.ids }).ids, ['a', 'c']);
+    assert.deepEqual(named.search([NaN], 3).ids, []);
+    assert.deepEqual((await st.index(rows, { ids: [7, 8, 9] })).search([[0], [NaN]], 1).ids, [7, -1]);
 });

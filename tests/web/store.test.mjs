@@ -16,7 +16,7 @@ test('a matrix gets ids once it changes', async () => {
     assert.deepEqual(index.add([[6], [7]]), [3, 4]);
     assert.deepEqual([index.rows, index.ids], [4, [1, 2, 3, 4]]);
     assert.deepEqual(index.search([6], 2), { values: Float64Array.of(0, 1), indices: Int32Array.of(2, 0), ids: [3, 1] });
-    assert.deepEqual([index.get(4), index.has(0), index.has('4')], [Float32Array.of(7), false, false]);
+    assert.deepEqual([index.get(4), index.has(0), index.has('4')], [Float64Array.of(7), false, false]);
 });
 
 test('an empty index takes its shape from the first vectors', async () => {
@@ -79,7 +79,6 @@ test('wrong arguments of an index are named, and change nothing', async () => {
         [() => index.remove(['5']), 'TypeError', 'ids: the ids of this index are integers'],
         [() => index.remove(), 'TypeError', /^ids: expected .* got undefined/],
         [() => index.has([5]), 'TypeError', /^id: expected one/],
-        [() => index.search([1, 1e300], 1), 'RangeError', 'queries: 1e+300 does not fit f32'],
         [() => index.search([1, 2], 1, { search: freed }), 'TypeError', /^search: the filter has been freed/],
         [() => index.search([1, 2], 1, { leaveOut: other.filter(0) }), 'TypeError', /^leaveOut: .* another index/],
         [() => other.search([1, 2], 1, { keep: () => other.add([1, 1]) }), 'Error', 'keep: it changed the index'],

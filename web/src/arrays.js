@@ -152,17 +152,18 @@ export function declaredShape(x, argument) {
 
 export const isList = (value) => Array.isArray(value) || ArrayBuffer.isView(value);
 
-/** Converts a plain array of numbers, or of rows of equal length, to float64. null and undefined become NaN. See arrayOf for `read`. */
-function flatten(x, argument, read) {
+/** Converts a plain array of numbers, or of rows of equal length, to float64. null and undefined become NaN. See arrayOf for `inspect`. */
+function flatten(x, argument, inspect) {
     const shape = [];
     for (let list = x; isList(list) && shape.length < MAX_AXES; list = list[0]) shape.push(list.length);
     const data = new Float64Array(product(shape));
     const copy = (list, axis, first) => {
         const size = shape[axis];
         if (!isList(list) || list.length !== size) throw new RangeError(`${argument}: its rows must all have ${size} elements, like the first`);
+        if (axis + 1 === shape.length) inspect?.(list);
         if (axis + 1 < shape.length) for (let i = 0; i < size; i++) copy(list[i], axis + 1, first * size + i);
-        else for (let i = 0, at = first * size, row = read?.(list) ?? list; i < size; i++) {
-            const value = row[i] ?? NaN;
+        else for (let i = 0, at = first * size; i < size; i++) {
+            const value = list[i] ?? NaN;
             if (typeof value !== 'number') throw new TypeError(`${argument}: expected numbers, got ${show(value)} at position ${at + i}`);
             data[at + i] = value;
         }
@@ -173,12 +174,13 @@ function flatten(x, argument, read) {
 
 /**
  * Returns an array's typed elements, dtype, type and shape, if it has one. It comes alone, or as `data` of an object.
- * The optional function `read` sees each list of elements whose dtype is not stated, and may return another to be read instead.
+ * The optional function `inspect` sees each list of elements whose dtype is not stated.
  */
-export function arrayOf(x, argument = 'x', read = undefined) {
+export function arrayOf(x, argument = 'x', inspect = undefined) {
     const isBare = isList(x), given = isBare ? x : x?.data;
-    const flat = Array.isArray(given) ? flatten(given, argument, read) : undefined;
-    const data = flat?.data ?? (read && (x?.dtype ?? x?.type) === undefined ? read(given) : undefined) ?? given;
+    const flat = Array.isArray(given) ? flatten(given, argument, inspect) : undefined;
+    if (inspect && !flat && (x?.dtype ?? x?.type) === undefined) inspect(given);
+    const data = flat?.data ?? given;
     const own = ArrayBuffer.isView(data) ? natural.get(data[Symbol.toStringTag]) : undefined;
     if (!own) throw wrongType(argument, 'an array, or { data, shape, dtype } with one', data ?? x);
     if (isDetached(data)) throw new TypeError(`${argument}: its memory is detached; it was transferred, or belongs to an older view of an array of this package`);
@@ -194,8 +196,8 @@ export function arrayOf(x, argument = 'x', read = undefined) {
  * An array, or an object with one, as rows: the last axis is ranked.
  * @returns {{ data: ArrayBufferView, dtype: object, Type: Function, shape?: number[], rows: number, cols: number }}
  */
-export function rowsOf(x, argument = 'x', read = undefined) {
-    const { data, dtype, Type, shape } = arrayOf(x, argument, read), { rows, cols } = shapeOf(shape, data.length, argument);
+export function rowsOf(x, argument = 'x', inspect = undefined) {
+    const { data, dtype, Type, shape } = arrayOf(x, argument, inspect), { rows, cols } = shapeOf(shape, data.length, argument);
     return { data, dtype, Type, shape, rows, cols }; // spreading the two would take as long as a small selection
 }
 

@@ -3,7 +3,7 @@
 import { arrayOf, atMost31Bits, countOf, dtypeByNumber, dtypes, flag, optionsOf, word, wrongType } from './arrays.js';
 import { bytesOf, released } from './module.js';
 import { bring, partOf, pin } from './pieces.js';
-import { noteDtype, vectorsOf, warnOfRounding } from './vectors.js';
+import { numbersOf, queriesOf, vectorsOf } from './vectors.js';
 
 /** As include/spiraltorch/nearest.h numbers them. */
 const metrics = ['l2', 'dot', 'cosine', 'hamming'];
@@ -15,14 +15,30 @@ const PIECE_BYTES = 1 << 25;
 const filterStates = new WeakMap();
 
 /** Validates one id or an iterable of them. `data` has their int64 values, or their NUL-terminated UTF-8. */
-function idsOf(given, argument) {
-    const list = typeof given === 'object' && given?.[Symbol.iterator] ? Array.from(given) : [given], isText = typeof list[0] === 'string';
+function idsOf(given, argument, skipsNull = false) {
+    let list = [given];
+    if (typeof given === 'object' && given?.[Symbol.iterator]) list = skipsNull ? [...given].filter((id) => id !== null) : Array.from(given);
+    const isText = typeof list[0] === 'string';
     for (const id of list) {
         if (isText ? typeof id === 'string' && !/[\0\p{Cs}]/u.test(id) : Number.isSafeInteger(id) || (typeof id === 'bigint' && BigInt.asIntN(64, id) === id)) continue;
         throw wrongType(argument, isText ? 'only strings, without NUL or lone surrogates' : 'only integers, or only strings', id);
     }
     const count = list.length, data = isText ? bytesOf(`${list.join('\0')}\0`) : BigInt64Array.from(list, BigInt);
     return { count, isText, data, bytes: 8 * count + (isText ? data.length : 0) };
+}
+
+/**
+ * Whether integer ids are a mask by mistake: there is one for every vector, over half are 0 or 1, and one of these repeats. With up to two
+ * vectors, a mask is also an ordinary list.
+ */
+function looksLikeMask({ count, isText, data }, rows) {
+    if (isText || rows < 3 || count < rows) return false;
+    let zeros = 0, ones = 0;
+    for (const id of data) {
+        if (id === 0n) zeros++;
+        else if (id === 1n) ones++;
+    }
+    return 2 * (zeros + ones) > count && (zeros > 1 || ones > 1);
 }
 
 /** Writes the result of idsOf to `address`, and returns the C arguments `ids` and `names`, of which one is NULL. */
@@ -77,7 +93,7 @@ class Index {
         const code = word(metric ?? 'l2', metrics, 'metric'), noFirstPass = !flag(firstPass, 'firstPass');
         const bytes = Object.prototype.toString.call(x) === '[object ArrayBuffer]' ? new Uint8Array(x) : x;
         const isFile = ArrayBuffer.isView(bytes) && arrayOf(bytes).dtype === dtypes.u8;
-        const input = isFile ? arrayOf(bytes) : x && vectorsOf(x, 'x', metric === 'hamming' ? dtypes.u8 : dtypes.f32);
+        const input = isFile ? arrayOf(bytes) : x && vectorsOf(x, 'x', { metric });
         if (!isFile && !(input?.shape?.length >= 2) && input?.rows !== 0) {
             throw wrongType('x', '{ data, shape: [rows, cols] }, an array of vectors, or the bytes of a saved index', x);
         }
@@ -130,9 +146,7 @@ class Index {
 
     add(vectors, options) {
         const { ids, replace = false } = optionsOf(options, ['ids', 'replace']), given = ids === undefined ? undefined : idsOf(ids, 'ids');
-        const plain = this.metric === 'hamming' ? this.#info.dtype ?? dtypes.u8 : this.#info.dtype ? dtypes.f64 : dtypes.f32;
-        const input = pin(this.#instance, vectorsOf(vectors, 'vectors', plain, this.#info.dtype));
-        if (this.#info.dtype === dtypes.f32 && input.dtype !== dtypes.f32) warnOfRounding(input.data, 'vectors');
+        const input = pin(this.#instance, vectorsOf(vectors, 'vectors', this.#info));
         return this.#add(input, given, flag(replace, 'replace'), (address, count) => this.#idsAt(address, count));
     }
 
@@ -152,7 +166,7 @@ class Index {
         if (this.#open && (!dtype || (typeof id === 'string') !== hasNames)) return undefined;
         return this.#withIds(this.#idsOf(id, 'id'), cols * dtype.size, (exports, handle, [ids, names], elements) => {
             const found = this.#instance.result(exports.index_get(handle, ids, names, elements));
-            return found ? noteDtype(this.#instance.take(dtype.Type, elements, cols), dtype) : undefined;
+            return found ? numbersOf(this.#instance.take(dtype.Type, elements, cols), dtype) : undefined;
         });
     }
 
@@ -166,11 +180,9 @@ class Index {
     search(queries, k, options) {
         const { keep, search, leaveOut } = optionsOf(options, ['keep', 'search', 'leaveOut']), temporary = [];
         countOf(atMost31Bits(k), 'k');
-        const { dtype, metric } = this.#info, isWide = [dtypes.f64, dtypes.i32, dtypes.u32].includes(dtype);
-        const plain = metric === 'hamming' ? dtype ?? dtypes.u8 : isWide ? dtypes.f64 : dtypes.f32;
 
         // All arrays are read first, because each filter may grow this module's memory, and `keep` that of any.
-        const input = vectorsOf(queries, 'queries', plain, dtype);
+        const input = queriesOf(queries, this.#info);
         if (keep !== undefined) input.data = input.data.slice();
         pin(this.#instance, input);
         const lists = Object.entries({ search, leaveOut }).map(([name, ids]) =>
@@ -243,15 +255,20 @@ class Index {
     #idsAt(address, count) {
         const instance = this.#instance;
         return Array.from(instance.take(BigInt64Array, address, count), (id) => {
+            if (this.#info.hasNames && id === -1n) return null;
             if (this.#info.hasNames) return instance.text(instance.result(instance.exports.index_name(this.#handle, id)));
             return Number.isSafeInteger(Number(id)) ? Number(id) : id;
         });
     }
 
-    /** Like idsOf, but also checks that the ids are of this index's kind. */
+    /** Like idsOf, but skips the padding of a result, and checks that the ids are of this index's kind and are no mask. */
     #idsOf(ids, argument) {
-        const given = idsOf(ids, argument), { dtype, hasNames } = this.#info;
+        const { dtype, hasNames, rows } = this.#info, given = idsOf(ids, argument, hasNames);
         if (dtype && given.count > 0 && given.isText !== hasNames) throw new TypeError(`${argument}: the ids of this index are ${hasNames ? 'strings' : 'integers'}`);
+        if (looksLikeMask(given, rows)) {
+            throw new RangeError(`${argument}: looks like a mask, but integers are ids; for a mask, pass the ids that it selects, or search with `
+                + '{ keep: (row) => mask[row] }; for a list of ids, drop its repeats with new Set(ids)');
+        }
         return given;
     }
 

@@ -158,8 +158,8 @@ export interface Neighbours {
     values: Float64Array;
     /** Row numbers: positions among the index's current vectors, in the order in which they were added. */
     indices: Int32Array;
-    /** The ids of these rows, if the index has `ids`. */
-    ids?: Id[];
+    /** The ids of these rows, if the index has `ids`. Padding is -1, or null among strings. */
+    ids?: (Id | null)[];
 }
 
 /** The ids of an index are all strings, or all 64-bit integers other than -1. Integers of 2^53 and above are bigints. */
@@ -186,12 +186,12 @@ export interface IndexOptions {
     firstPass?: boolean;
 }
 
-/** A vector must pass all of these filters. Unknown ids are ignored. */
+/** A vector must pass all of these filters. Unknown ids and padding are ignored. Integers that look like a mask throw. */
 export interface SearchOptions {
     /** The ids to search. */
-    search?: Ids | IndexFilter;
+    search?: Ids | Iterable<Id | null> | IndexFilter;
     /** The ids to exclude. */
-    leaveOut?: Ids | IndexFilter;
+    leaveOut?: Ids | Iterable<Id | null> | IndexFilter;
     /** Is called with each row number, and returns whether to search that row. It must not change the index. */
     keep?: (row: number) => unknown;
 }
@@ -204,20 +204,21 @@ export interface Index {
     readonly metric: Metric;
     /** The id of each row. It is undefined for an index that was created from a matrix without ids, until that is changed. */
     readonly ids?: readonly Id[];
-    /** Finds the k nearest rows for one query vector or a batch. If fewer than k pass the filters, fewer are returned. */
+    /**
+     * Finds the k nearest rows for one query vector or a batch. If fewer than k match, fewer are returned. A row at the distance NaN does
+     * not match. Shorter results of a batch are padded to the longest, with value NaN, index -1, and id -1 or, for strings, null.
+     */
     search(queries: Input, k: number, options?: SearchOptions): Neighbours;
     /**
      * Copies one vector or several into the index, converted to its dtype, and returns their ids. By default, ids continue from the highest
      * one ever used. An existing id throws a RangeError unless replace is true. After an error, nothing has been added.
+     * A float32 index with the metric l2 throws a RangeError if it would move a number by more than 1e-6.
      */
     add(vectors: Input, options?: { ids?: Ids; replace?: boolean }): Id[];
     /** Removes vectors, and returns how many existed. The row numbers of later vectors decrease; their ids stay. */
     remove(ids: Ids): number;
     has(id: Id): boolean;
-    /**
-     * Returns a copy of a vector, or undefined. For f16 and bf16, this is a Uint16Array of bit patterns, which every index reads as its
-     * numbers. Any other Uint16Array holds integers, so pass a copy or a subarray of it as { data, dtype }.
-     */
+    /** Returns a copy of a vector, or undefined. For f16 and bf16, it is a Float32Array. */
     get(id: Id): Elements | undefined;
     filter(ids: Ids): IndexFilter;
     /** Returns the index as a file for SpiralTorch.index and Python's Index.load. It contains no removed vectors. */
@@ -426,8 +427,8 @@ export interface SpiralTorch {
     rollingRank(x: Input, window: number, options?: RollingOptions & { method?: 'average' | 'min' | 'max'; descending?: boolean; pct?: boolean }): Promise<Float64Array>;
     /**
      * Creates an exact nearest-neighbor index from a copy of the rows of x, of any dtype; 64-bit integers become float64, or throw if that
-     * would round them. Plain arrays are stored as float32, with a warning if that moves a number by more than 0.001, or as bytes for
-     * hamming, and [] gives an empty index. x may also be the bytes of a file from toBytes or Python's Index.save. The first call fetches
+     * would round them. Plain arrays are stored as float64, an array of Float32Arrays as float32, and both as bytes for
+     * hamming. [] gives an empty index. x may also be the bytes of a file from toBytes or Python's Index.save. The first call fetches
      * the second module.
      */
     index(x: (Exclude<Input, Elements | Numbers | NumberRows> & ({ readonly shape: readonly number[] } | { readonly dims: readonly number[] })) | NumberRows | ArrayBuffer | Uint8Array, options?: IndexOptions): Promise<Index>;

@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// vectors.js - converts the vectors that an index is given, and warns if they may not be read as the caller meant.
+// vectors.js - converts the vectors that an index is given. They are rounded only to a dtype that the caller has chosen.
 import { dtypes, rowsOf } from './arrays.js';
 
-/** float32 moves only numbers above 32,768 by this much. Embeddings stay far below that, but coordinates and dates do not. */
-const ROUNDING_TOLERANCE = 0.001;
+/** How far float32 may move a number of an l2 index, or of a query in a plain array. Numbers below 32 never move so far. */
+const TOLERANCE = 1e-6;
 
-/** The dtype of each half-precision result of Index.get, which its Uint16Array does not show. */
-const halfDtypes = new WeakMap();
+const MIN_NORMAL_FLOAT32 = 2 ** -126;
 
-let hasWarnedOfRounding = false, hasWarnedOfIntegers = false;
+/** The arrays whose numbers float32 holds exactly. */
+const narrowTypes = new Set(['Float32Array', 'Float16Array', 'Int8Array', 'Uint8Array', 'Uint8ClampedArray', 'Int16Array', 'Uint16Array']);
 
 const isHalf = (dtype) => dtype === dtypes.f16 || dtype === dtypes.bf16;
+const isWide = (dtype) => dtype === dtypes.f64 || dtype === dtypes.i32 || dtype === dtypes.u32;
 
-/** Returns a vector that was copied out of an index. From now on, vectorsOf reads it in that dtype. */
-export function noteDtype(vector, dtype) {
-    if (isHalf(dtype)) halfDtypes.set(vector, dtype);
-    return vector;
-}
+/** How far rounding to float32 moves a number. It is NaN, and so exceeds no tolerance, if the number is not finite. */
+const roundingError = (value) => Math.abs(Math.fround(value) - value);
+
+const withElements = (found, data, dtype) => ({ ...found, data, dtype, Type: dtype.Type });
 
 function numberOfFloat16(bits) {
     const sign = bits >> 15 ? -1 : 1, exponent = (bits >> 10) & 31, fraction = bits & 1023;
@@ -24,43 +24,78 @@ function numberOfFloat16(bits) {
     return sign * (exponent === 0 ? fraction * 2 ** -24 : (1024 + fraction) * 2 ** (exponent - 25));
 }
 
-/** Returns the numbers of a half-precision result of Index.get as float32, which holds them exactly. Returns undefined for other lists. */
-function decodeHalves(list, argument, stored) {
-    const dtype = halfDtypes.get(list);
-    if (dtype === dtypes.f16) return Float32Array.from(list, numberOfFloat16);
-    if (dtype === dtypes.bf16) return new Float32Array(Uint32Array.from(list, (bits) => bits << 16).buffer);
-
-    if (!hasWarnedOfIntegers && isHalf(stored) && list?.[Symbol.toStringTag] === 'Uint16Array') {
-        hasWarnedOfIntegers = true;
-        console.warn(`${argument}: a Uint16Array is read as integers, although the index holds ${stored.name}; `
-            + `pass { data, dtype: '${stored.name}' } for bit patterns, such as a copy of what get() returned, or dtype: 'u16' for integers`);
-    }
-    return undefined;
-}
-
-/** Warns, once, if float32 is too coarse for these numbers. */
-export function warnOfRounding(data, argument) {
-    if (hasWarnedOfRounding || !data.some((value) => Math.abs(Math.fround(value) - value) > ROUNDING_TOLERANCE)) return;
-    hasWarnedOfRounding = true;
-    console.warn(`${argument}: the index rounds to float32, which moves a number by more than ${ROUNDING_TOLERANCE}, so it may find wrong neighbors; `
-        + 'create it from a Float64Array, and pass queries as one');
+/** Returns the numbers of a stored vector. Half-precision bit patterns become float32, which holds them exactly. */
+export function numbersOf(vector, dtype) {
+    if (dtype === dtypes.f16) return Float32Array.from(vector, numberOfFloat16);
+    return dtype === dtypes.bf16 ? new Float32Array(Uint32Array.from(vector, (bits) => bits << 16).buffer) : vector;
 }
 
 /** Converts 64-bit integers, which the engine does not search, to float64. */
 function toDoubles(found, argument) {
     const data = Float64Array.from(found.data, Number), lost = found.data.findIndex((value, i) => value !== BigInt(data[i]));
     if (lost >= 0) throw new RangeError(`${argument}: ${found.data[lost]} would be rounded in float64; subtract a common offset`);
-    return { ...found, data, dtype: dtypes.f64, Type: Float64Array };
+    return withElements(found, data, dtypes.f64);
 }
 
-/** Validates vectors. A plain array is converted to the dtype `plain`. `stored` is the dtype of the index, if it has one yet. */
-export function vectorsOf(x, argument, plain, stored) {
-    const found = rowsOf(x, argument, (list) => decodeHalves(list, argument, stored)), { data, dtype } = found;
-    if (dtype.name.endsWith('64') && dtype !== dtypes.f64) return toDoubles(found, argument);
+function toBytes(found, argument, dtype) {
+    const data = new dtype.Type(found.data), lost = data.findIndex((value, i) => value !== found.data[i]);
+    if (lost >= 0) throw new RangeError(`${argument}: ${found.data[lost]} does not fit ${dtype.name}`);
+    return withElements(found, data, dtype);
+}
+
+/**
+ * Validates vectors for an index. A plain array becomes bytes for hamming. Otherwise it becomes a float64 copy, and `isCopy` is set;
+ * `isNarrow` then says whether its rows were typed arrays that float32 holds.
+ */
+function read(x, argument, { metric, dtype: stored }) {
+    let isNarrow = true;
+    const found = rowsOf(x, argument, (list) => {
+        const type = list?.[Symbol.toStringTag];
+        isNarrow &&= narrowTypes.has(type);
+        if (type !== 'Uint16Array' || !isHalf(stored)) return;
+        throw new TypeError(`${argument}: a Uint16Array may hold the bit patterns of ${stored.name}, or integers; `
+            + `pass { data, dtype: '${stored.name}' } or { data, dtype: 'u16' }`);
+    });
+    if (found.dtype === dtypes.i64 || found.dtype === dtypes.u64) return toDoubles(found, argument);
     if (Array.isArray(x) && x.length === 0) found.rows = 0;
-    if (!Array.isArray(x.data ?? x) || plain === dtype) return found;
-    const narrow = new plain.Type(data), lost = narrow.findIndex((value, i) => (plain === dtypes.f32 ? isFinite(value) !== isFinite(data[i]) : value !== data[i]));
-    if (lost >= 0) throw new RangeError(`${argument}: ${data[lost]} does not fit ${plain.name}`);
-    if (plain === dtypes.f32) warnOfRounding(data, argument);
-    return { ...found, data: narrow, dtype: plain, Type: plain.Type };
+    if (!Array.isArray(x.data ?? x)) return found;
+    return metric === 'hamming' ? toBytes(found, argument, stored ?? dtypes.u8) : Object.assign(found, { isCopy: true, isNarrow });
+}
+
+/** Returns the vectors to add to an index. `index` has its metric, and its dtype if it has one yet. */
+export function vectorsOf(x, argument, index) {
+    const found = read(x, argument, index);
+    if (!index.dtype && found.isNarrow) return withElements(found, new Float32Array(found.data), dtypes.f32);
+
+    // Only l2 subtracts, and so loses the digits that nearby vectors differ in.
+    const mayMove = index.metric === 'l2' && index.dtype === dtypes.f32 && isWide(found.dtype);
+    const moved = mayMove ? found.data.find((value) => roundingError(value) > TOLERANCE && isFinite(Math.fround(value))) : undefined;
+    if (moved === undefined) return found;
+    throw new RangeError(`${argument}: the index holds float32, which would move ${moved} by more than 1e-6; `
+        + 'to accept that, pass a Float32Array, or else rebuild the index from its source in float64');
+}
+
+/** Rounds a vector to float32 in place, unless that would move a number by more than the tolerance, or all would underflow. */
+function tryToRound(data, first, end, tolerance) {
+    let isExact = true, hasNormal = false;
+    for (let i = first; i < end; i++) {
+        const error = roundingError(data[i]);
+        if (error > tolerance) return false;
+        isExact &&= !(error > 0);
+        hasNormal ||= Math.abs(data[i]) >= MIN_NORMAL_FLOAT32;
+    }
+    if (!isExact && !hasNormal) return false;
+    for (let i = first; i < end; i++) data[i] = Math.fround(data[i]);
+    return true;
+}
+
+/** Returns the queries to search an index with. A float32 index rounds plain arrays, so that a stored one finds itself at the distance 0. */
+export function queriesOf(x, index) {
+    const found = read(x, 'queries', index), { data, rows, cols } = found;
+    if (!found.isCopy || isWide(index.dtype)) return found;
+
+    const tolerance = index.dtype === dtypes.f32 ? TOLERANCE : 0; // float32 queries are faster
+    let rounded = 0;
+    for (let row = 0; row < rows; row++) rounded += tryToRound(data, row * cols, (row + 1) * cols, tolerance);
+    return rounded === rows ? withElements(found, new Float32Array(data), dtypes.f32) : found;
 }

@@ -151,28 +151,38 @@ static int64_t list_masked(st_index *index, const uint8_t *mask, uint8_t wanted,
     return count;
 }
 
+/* The most neighbors that any query has. Padding comes last. */
+static int32_t longest_result(int32_t queries, int32_t k, const int64_t *ids) {
+    int32_t longest = 0;
+    for (int32_t query = 0; query < queries; query++)
+        while (longest < k && ids[query * k + longest] != -1) longest++;
+    return longest;
+}
+
 /*
- * Removes the padding from `count` results, and writes the position of each among the live rows. Returns how many remain. `scratch` has an
- * element for each row if any is removed.
+ * Shortens the k results of each query to the longest, and writes the position of each among the live rows, or -1 for padding. Returns how
+ * many remain in all. `scratch` has an element for each row if any is removed.
  */
-static int32_t place_results(const st_index_state *state, int32_t count, int64_t *ids, double *values, int32_t *positions,
+static int32_t place_results(const st_index_state *state, int32_t queries, int32_t k, int64_t *ids, double *values, int32_t *positions,
                              int64_t *scratch) {
+    const int32_t width = longest_result(queries, k, ids);
     st_index_place place = {0, 0};
-    int32_t kept = 0;
     for (int64_t row = 0, live = 0; state->gone > 0 && place.span < state->span_count; place.span++)
         for (place.at = 0; place.at < state->spans[place.span].count; place.at++, row++) {
             scratch[row] = live;
             live += !st_index_is_gone(state, place);
         }
-    for (int32_t i = 0; i < count; i++) {
+    for (int32_t to = 0; to < queries * width; to++) {
+        const int32_t from = to / width * k + to % width;
+        ids[to] = ids[from];
+        values[to] = values[from];
+        positions[to] = -1;
         place = (st_index_place){0, 0};
-        if (ids[i] == -1 || !st_index_find_id(state, ids[i], &place)) continue;
+        if (ids[to] == -1 || !st_index_find_id(state, ids[to], &place)) continue;
         const int64_t row = state->spans[place.span].first + place.at;
-        positions[kept] = (int32_t)(state->gone > 0 ? scratch[row] : row);
-        ids[kept] = ids[i];
-        values[kept++] = values[i];
+        positions[to] = (int32_t)(state->gone > 0 ? scratch[row] : row);
     }
-    return kept;
+    return queries * width;
 }
 
 /* mask is NULL, or has 0 or 1 for each live row. The filters may be NULL. Returns the number of results, for all queries together. */
@@ -195,7 +205,7 @@ int32_t web_index_search(st_index *index, st_dtype dtype, const void *queries, i
     }
     st_status status = st_index_need_table(&index->resources->host, state, 0);
     if (status == ST_OK) status = st_index_search_with(NULL, index, &request, &options, queries, ids, values);
-    const int32_t result = status == ST_OK ? place_results(state, count * k, ids, values, positions, scratch) : status;
+    const int32_t result = status == ST_OK ? place_results(state, count, k, ids, values, positions, scratch) : status;
     free(scratch);
     return result;
 }
