@@ -84,20 +84,14 @@ typedef struct st_trials {
     int32_t written; /* 1: this replay wrote the rule to heur.kdsl */
 } st_trials;
 
+/* adopted: the challenger won, and a learned rule in heur.kdsl selects it now. It is 0 if that rule was rejected, withdrawn or replaced. */
+typedef void (*st_trials_reviewer)(void *user, const st_trials *trials, int32_t adopted);
+
 /*
  * Replays a log of paired runs through the online autotuner, and calls `show` for each comparison in the order in which they began. path
  * is the log file, or NULL for the one in the state directory. If apply is 1, the resulting rules are written to heur.kdsl. Unless broken
  * is NULL, it receives the number of malformed lines, which are skipped. The ST_SR_* environment variables apply.
  * Errors: ST_E_ARGUMENT, ST_E_IO, ST_E_UNSUPPORTED (built without JSON), ST_E_MEMORY.
- */
-ST_API st_status st_learning_replay(st_context *context, const char *path, int32_t apply, void (*show)(void *user, const st_trials *trials),
-                                    void *user, int64_t *broken);
-
-typedef void (*st_trials_reviewer)(void *user, const st_trials *trials, int32_t adopted);
-
-/*
- * Like st_learning_replay, but also tells `show` whether the challenger won and a learned rule in heur.kdsl selects it now. A winner has no
- * such rule if it was rejected, withdrawn or replaced.
  */
 ST_API st_status st_learning_review(st_context *context, const char *path, int32_t apply, st_trials_reviewer show, void *user,
                                     int64_t *broken);

@@ -213,29 +213,12 @@ static st_status check_adoption(const replay *all, const st_arm *arm, int32_t *a
     return status;
 }
 
-/* One of the two callbacks is set. */
-typedef struct viewer {
-    void (*show)(void *user, const st_trials *trials);
-    st_trials_reviewer review;
-    void *user;
-} viewer;
-
-static st_status show_to(const viewer *to, const replay *all, const st_arm *arm, const st_trials *trials) {
-    int32_t adopted = 0;
-    if (to->review == NULL) {
-        to->show(to->user, trials);
-        return ST_OK;
-    }
-    const st_status status = trials->outcome == ST_TRIALS_WON ? check_adoption(all, arm, &adopted) : ST_OK;
-    if (status == ST_OK) to->review(to->user, trials, adopted);
-    return status;
-}
-
-static st_status replay_log(st_context *context, const char *path, int32_t apply, const viewer *to, int64_t *broken) {
+st_status st_learning_review(st_context *context, const char *path, int32_t apply, st_trials_reviewer show, void *user, int64_t *broken) {
+    ST_PLAIN_FLOATS;
     replay all = {.context = context};
     st_log_callbacks callbacks = {.user = &all, .pair = take};
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");
-    if (to->show == NULL && to->review == NULL) return st_fail(ST_E_ARGUMENT, "show is NULL");
+    if (show == NULL) return st_fail(ST_E_ARGUMENT, "show is NULL");
     all.host = context->resources.host;
     all.arms.host = &all.host;
     st_status status = st_learning_read(&all.rules);
@@ -260,22 +243,13 @@ static st_status replay_log(st_context *context, const char *path, int32_t apply
                                                      : ST_TRIALS_OPEN,
                             .decided = decided < 0 ? -decided : decided};
         if (decided > 0) status = conclude(&all, arm, apply, text, why, &trials);
-        if (status == ST_OK) status = show_to(to, &all, arm, &trials);
+        int32_t adopted = 0;
+        if (status == ST_OK && trials.outcome == ST_TRIALS_WON) status = check_adoption(&all, arm, &adopted);
+        if (status == ST_OK) show(user, &trials, adopted);
     }
     st_arms_clear(&all.arms);
     if (broken != NULL && status == ST_OK) *broken = callbacks.broken;
     return status;
-}
-
-st_status st_learning_replay(st_context *context, const char *path, int32_t apply, void (*show)(void *user, const st_trials *trials),
-                             void *user, int64_t *broken) {
-    ST_PLAIN_FLOATS;
-    return replay_log(context, path, apply, &(viewer){.show = show, .user = user}, broken);
-}
-
-st_status st_learning_review(st_context *context, const char *path, int32_t apply, st_trials_reviewer show, void *user, int64_t *broken) {
-    ST_PLAIN_FLOATS;
-    return replay_log(context, path, apply, &(viewer){.review = show, .user = user}, broken);
 }
 
 struct telling {
