@@ -15,7 +15,7 @@ import time
 
 import pytest
 from doc_examples import page_examples, run_docstring, run_examples
-from patience import require_in_time, with_growing_patience
+from patience import require_in_time, wait_until, with_growing_patience
 
 from spiraltorch import causal
 
@@ -94,8 +94,7 @@ def test_an_abandoned_stage_runs_to_its_end_by_default(ask, patience=1):
 
     def plain(x):
         began.set()
-        while not free:
-            time.sleep(0.001)
+        wait_until(lambda: free, 0.001)
         ended.set()
 
     answer = ask(graph_with(plain), 1, ceiling=0.2 * patience)
