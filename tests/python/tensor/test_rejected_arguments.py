@@ -183,7 +183,7 @@ def test_a_dtype_without_the_right_answer_is_refused(call):
     ("F.embedding_bag(AT[None], ~MASK[:, None], mode='max')", [[0]]),
     ("F.pairwise_distance(~MASK, MASK, 1, eps=0.5)", 1), ("F.margin_ranking_loss(~MASK, MASK, AT, reduction='none')", [0, 1]),
     ("F.l1_loss(~MASK, MASK, reduction='sum')", 2), ("st.cross(*st.eye(3).bool()[[1, 0]])", [0, 0, -1]),
-    ("st.addcmul(AT, AT, AT, value=1.5)", [0, 2]), ("AT.bincount(st.tensor([0.5 + 1j, 1.5]))", [0.5, 1.5]),
+    ("F.gaussian_nll_loss(~MASK, MASK, MASK)", 0.5), ("st.addcmul(AT, AT, AT, value=1.5)", [0, 2]), ("AT.bincount(st.tensor([0.5 + 1j, 1.5]))", [0.5, 1.5]),
 ])
 def test_right_answers_stay(call, expected):
     assert eval(call).tolist() == expected

@@ -246,7 +246,7 @@ def gaussian_nll_loss(x: Tensor, target: Tensor, var: Tensor | float, full: bool
     """
     if isinstance(var, int) or (isinstance(var, Tensor) and var.dtype._category < 2):
         x, target = widened(x), widened(target)  # beside floating-point variances, PyTorch accepts narrow integers, and wraps around
-    variance = var if isinstance(var, Tensor) else ops._as_float(x).new_full((), var)
+    variance = widened(var) if isinstance(var, Tensor) else ops._as_float(x).new_full((), var)
     eps = untracked_number(eps, "eps")
     if (variance < 0).any():
         raise ArgumentError("var: has a negative element; give variances")
