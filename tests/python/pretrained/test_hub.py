@@ -233,10 +233,11 @@ def download(server, files, has_listing):
         (trees / f"{OLD}.json").write_text(json.dumps({"format_version": 1, "files": dict.fromkeys(server.commits[OLD], {})}))
 
 
-@pytest.mark.parametrize("evidence", ["listing", ".gitattributes", "an earlier load"])
+@pytest.mark.parametrize("evidence", ["listing", ".gitattributes", "an earlier load", "an earlier load from a mirror"])
 def test_a_model_without_pooling_files_embeds_offline(server, go_offline, evidence):
     files = server.commits[OLD] = {".gitattributes": b"*", **{name: server.commits[OLD][name] for name in PLAIN}}
-    if evidence == "an earlier load":
+    if "load" in evidence:
+        server.is_mirror = "mirror" in evidence
         load()
     else:
         download(server, PLAIN if evidence == "listing" else files, evidence == "listing")

@@ -2,9 +2,12 @@
 """The files of one commit of a model on the Hugging Face Hub, through the cache of huggingface_hub."""
 from __future__ import annotations
 
+import contextlib
 import json
 import pathlib
 from typing import Any
+
+_ABSENT = ".spiraltorch_absent"  # like the cache's .no_exist, but read only when the hub does not answer
 
 
 def _status(error: BaseException) -> int | None:
@@ -38,23 +41,36 @@ class Snapshot:
     def is_cached(self, file: str) -> bool:
         return isinstance(self._lookup(file), str)
 
+    def _cache_path(self, folder: str) -> pathlib.Path | None:
+        """The path <folder>/<commit> in the model's cache, or None if that does not have the commit yet."""
+        config = self._lookup("config.json")
+        if not isinstance(config, str):
+            return None
+        snapshot = pathlib.Path(config).parent
+        return snapshot.parents[1] / folder / snapshot.name
+
+    def note_absence(self, file: str) -> None:
+        """Remember for offline use that a file is absent, if huggingface_hub has not. It does not trust the 404 of a mirror."""
+        notes = self._cache_path(_ABSENT)
+        if notes is not None and self._lookup(file) is None:
+            with contextlib.suppress(OSError):  # the cache may be read-only
+                (notes / file).parent.mkdir(parents=True, exist_ok=True)
+                (notes / file).touch()
+
     def has(self, file: str) -> bool | None:
         """Whether the commit has a file that is not cached, or None if the cache does not tell.
 
         ``hf download`` records no absent files. Instead, it leaves the commit's listing in trees/. Before that existed, the sign of a whole
         download is .gitattributes, which every repository has and no loader asks for.
         """
-        config = self._lookup("config.json")
-        if not isinstance(config, str):
+        tree, notes = self._cache_path("trees"), self._cache_path(_ABSENT)
+        if tree is None or notes is None:
             return None
-        folder = pathlib.Path(config).parent
-        try:
-            listing = json.loads((folder.parents[1] / "trees" / f"{folder.name}.json").read_bytes())
+        with contextlib.suppress(OSError, ValueError, KeyError, TypeError):
+            listing = json.loads(tree.with_suffix(".json").read_bytes())
             if listing["format_version"] == 1:
                 return file in listing["files"]
-        except (OSError, ValueError, KeyError, TypeError):
-            pass
-        return False if self.is_cached(".gitattributes") else None
+        return False if (notes / file).is_file() or self.is_cached(".gitattributes") else None
 
     def download(self, file: str, retry: bool = True) -> pathlib.Path | None:
         """Returns the path of the file in the cache, or None if the commit has no such file.

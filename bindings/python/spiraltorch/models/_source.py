@@ -82,6 +82,8 @@ class Source:
         may_skip = not is_needed and bool(self._cached_weights())
         try:
             path = self._snapshot.download(file, retry=not may_skip)
+            if path is None and not is_needed:
+                self._snapshot.note_absence(file)
         except (ConnectionError, PermissionError) as error:
             if not may_skip or (warns and isinstance(error, PermissionError)):
                 raise
