@@ -189,12 +189,9 @@ static int rescale(size_t count, const double *vector, double *to) {
     return 1;
 }
 
-/* The cosine of the current query and a row, from their product and squared norms if these neither overflowed nor underflowed. */
-static double cosine_of(const st_searcher *searcher, uint32_t number, double product, double query_squares, double row_squares) {
-    const double min_squares = 0x1p-960; /* terms that underflow are negligible beside this */
-    const double both = query_squares * row_squares;
-    if (query_squares >= min_squares && row_squares >= min_squares && both >= DBL_MIN && both <= DBL_MAX) return product / sqrt(both);
-
+/* cosine_of for squared norms that are zero, not finite, or near overflow or underflow. */
+static __attribute__((noinline)) double unusual_cosine(const st_searcher *searcher, uint32_t number, double product, double query_squares,
+                                                       double row_squares) {
     /* The product with a zero vector is 0, or NaN if the other vector is not finite. So is the cosine. */
     const st_nearest_search *search = searcher->part->search;
     if (isnan(query_squares) || isnan(row_squares)) return (double)NAN;
@@ -208,6 +205,14 @@ static double cosine_of(const st_searcher *searcher, uint32_t number, double pro
     search->exact->sums(ST_PRODUCTS, 1, search->cols, query, rows, 1, &product);
     search->exact->sums(ST_SQUARES, 1, search->cols, NULL, rows, 2, squares);
     return product / sqrt(squares[0] * squares[1]);
+}
+
+/* The cosine of the current query and a row, from their product and their squared norms. */
+INLINE double cosine_of(const st_searcher *searcher, uint32_t number, double product, double query_squares, double row_squares) {
+    const double min_squares = 0x1p-960; /* terms that underflow are negligible beside this */
+    const double both = query_squares * row_squares;
+    if (query_squares >= min_squares && row_squares >= min_squares && both >= DBL_MIN && both <= DBL_MAX) return product / sqrt(both);
+    return unusual_cosine(searcher, number, product, query_squares, row_squares);
 }
 
 void st_compare_exactly(st_searcher *searcher, double squares, const uint32_t *numbers, size_t count, st_best *best) {

@@ -101,3 +101,11 @@ def test_errors(device):
         st.Index(bits, device="tpu")
     with pytest.raises(TypeError, match="device"):
         st.Index(bits, device=1.5)
+
+
+@pytest.mark.parametrize("metric", METRICS)
+def test_a_row_at_the_distance_nan_is_no_neighbor(device, metric):
+    points = normal(0, 3)
+    points[1, 0] = np.nan
+    for found in (st.nearest(points, points, 3, metric, device=device), st.Index(points, metric=metric, device=device).search(points, 3)):
+        assert found[1].tolist() == [[0, 2, -1], [-1, -1, -1], [2, 0, -1]]
