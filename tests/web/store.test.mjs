@@ -65,7 +65,7 @@ test('the bytes have nothing of a removed vector', async () => {
 });
 
 test('wrong arguments of an index are named, and change nothing', async () => {
-    const index = await st.index([[1, 2]], { ids: 5 }), other = await st.index([[1, 2]]), freed = index.filter(5);
+    const index = await st.index([Float32Array.of(1, 2)], { ids: 5 }), other = await st.index([[1, 2]]), freed = index.filter(5);
     freed.free();
     for (const [call, name, message] of [
         [() => index.add([[3, 4], [5, 6]], { ids: [6, 5] }), 'RangeError', /^ids\[1\]: 5 is in the index/],
