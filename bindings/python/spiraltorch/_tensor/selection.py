@@ -14,7 +14,7 @@ from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
 from .._core.untracked import untracked_array
 from .fallback import map_tensors, on_host, to_device, with_retry
-from .operators.primitives import real_only, warn_of_truncation
+from .operators.primitives import real_only
 from .operators.scatter import gather_or_zero
 from .operators.sorting import as_torch_quantile_input, rankable
 from .operators.table import write_out
@@ -262,14 +262,6 @@ def _normalized(rows: Tensor) -> Tensor:
     return rows / norms.masked_fill(norms == 0, 1)
 
 
-def _real_vectors(name: str, x: typing.Any) -> typing.Any:
-    """Return a complex tensor's real parts, with a warning, and anything else as it is."""
-    if not (isinstance(x, Tensor) and x.dtype.is_complex):
-        return x
-    warn_of_truncation(name, x, x.real.dtype)
-    return x.real
-
-
 def _searched_elements(x: typing.Any) -> typing.Any:
     """Return a tensor or an array as an array for the engine's search, in its own precision. Most dtypes need no copy."""
     elements = x._elements() if isinstance(x, Tensor) else real_array(x, False)
@@ -294,7 +286,7 @@ def _nearest(queries: typing.Any, database: typing.Any, k: int, metric: typing.A
         return _engine.TopK(_wrap(numpy.asarray(counted.values), float32), _wrap(numpy.asarray(counted.indices)))
 
     result_kind = _result_dtype(queries, database)
-    queries, database = _real_vectors("queries", queries), _real_vectors("database", database)
+    queries, database = (real_only("nearest", x) if isinstance(x, Tensor) else x for x in (queries, database))
     first, second = _searched_elements(queries), _searched_elements(database)
     exact, indices = _engine.nearest(first, second, k, metric, **words)
     if not tracks_grad(queries, database):
