@@ -16,7 +16,7 @@ enum { MOST_FILES = 64 };
 
 typedef struct wish {
     const char *files[MOST_FILES], *header, *name, *out;
-    int32_t merges, install, trust, installed, removes, json;
+    int32_t merges, install, replaces, trust, installed, removes, json;
 } wish;
 
 static int check(const wish *want) {
@@ -39,8 +39,8 @@ static int check(const wish *want) {
     if (want->files[1] && !want->merges) {
         return st_cli_usage("table", "'%s': a second table; add --merge to combine them", want->files[1]);
     }
-    if (want->trust && !want->install) {
-        return st_cli_usage("table", "--trust: requires --install");
+    if ((want->trust || want->replaces) && !want->install) {
+        return st_cli_usage("table", "--%s: requires --install", want->trust ? "trust" : "replace");
     }
     if (want->name && !want->header) {
         return st_cli_usage("table", "--name: is the prefix of a header's names; add --header");
@@ -114,6 +114,22 @@ static int none_installed(const char *path, int32_t json) {
     return st_sink_json_finish("table", &writer);
 }
 
+static int install(const st_table *table, const wish *want, const char *path, st_table_done *done) {
+    st_status status = want->replaces ? st_table_install(table, want->trust) : st_table_add_installed(table, want->trust);
+    if (!want->replaces && (status == ST_E_FORMAT || status == ST_E_CAPACITY)) {
+        return st_cli_fail("table", "--install: cannot add to the installed table: %s; --replace discards it", st_last_message());
+    }
+
+    /* The report is of all installed entries, and how they stand depends on the trust that they were installed with. */
+    st_table *installed = NULL;
+    if (status == ST_OK) status = st_table_read_installed(NULL, &installed, NULL);
+    done->installed = path;
+    if (st_table_count(installed) != st_table_count(table)) done->file = path;
+    const int shown = status == ST_OK ? st_table_print(installed, done, want->json) : st_input_fail("table", status);
+    st_table_close(installed);
+    return shown;
+}
+
 static int work_on(const st_table *table, const wish *want, const char *path) {
     st_table_done done = {.written = want->out, .header = want->header};
     done.file = want->installed                     ? path
@@ -127,17 +143,7 @@ static int work_on(const st_table *table, const wish *want, const char *path) {
     if (status_out != ST_CLI_OK || (want->out && strcmp(want->out, "-") == 0) || (want->header && strcmp(want->header, "-") == 0)) {
         return status_out; /* what was asked for on standard output stands there alone */
     }
-    if (want->install) {
-        st_status status = st_table_install(table, want->trust);
-        done.installed = path;
-        /* How the entries stand depends on the trust that they were just installed with. */
-        st_table *installed = NULL;
-        if (status == ST_OK) status = st_table_read_installed(NULL, &installed, NULL);
-        int shown = status == ST_OK ? st_table_print(installed, &done, want->json) : st_input_fail("table", status);
-        st_table_close(installed);
-        return shown;
-    }
-    return st_table_print(table, &done, want->json);
+    return want->install ? install(table, want, path, &done) : st_table_print(table, &done, want->json);
 }
 
 /* One table of all files. */
@@ -172,9 +178,11 @@ int st_cli_table(int argc, char **argv) {
          &want.merges, 0, 0, NULL, NULL},
         {"out", 'o', ST_OPTION_TEXT, "OUT", "write the table to a file; - is standard output, without the report", &want.out, 0, 0, NULL,
          NULL},
-        {"install", 0, ST_OPTION_FLAG, NULL, "install the table, replacing the installed one", &want.install,
+        {"install", 0, ST_OPTION_FLAG, NULL, "add the entries to the installed table; they win where they overlap", &want.install,
          0, 0, NULL, NULL},
-        {"trust", 0, ST_OPTION_FLAG, NULL, "with --install: treat the entries for this backend as measured on this machine",
+        {"replace", 0, ST_OPTION_FLAG, NULL, "with --install: discard the installed table and its measurements", &want.replaces,
+         0, 0, NULL, NULL},
+        {"trust", 0, ST_OPTION_FLAG, NULL, "with --install: treat FILE's entries for this backend as measured on this machine",
          &want.trust, 0, 0, NULL, NULL},
         {"installed", 0, ST_OPTION_FLAG, NULL, "inspect the installed table instead of a FILE", &want.installed, 0, 0, NULL,
          NULL},
@@ -183,7 +191,7 @@ int st_cli_table(int argc, char **argv) {
     };
     const st_command command = {
         .name = "table",
-        .usage = "FILE... [--merge] [-o OUT] [--header OUT [--name PREFIX]] [--install [--trust]] [--json]",
+        .usage = "FILE... [--merge] [-o OUT] [--header OUT [--name PREFIX]] [--install [--replace] [--trust]] [--json]",
         .about = "Inspects, merges and installs the tuning tables that spiraltorch tune writes. Reports a table's\n"
                  "coverage, the devices it was measured on, and its gaps and overlaps. FILE is a JSON array of entries,\n"
                  "or - for standard input.\n\n"
@@ -191,8 +199,7 @@ int st_cli_table(int argc, char **argv) {
                  "and the current kernels, or was installed with --trust. Other entries are hints with little weight.\n"
                  "spiraltorch plan --explain shows which entry applied.\n",
         .notes = "The installed table is tuner.json in $SPIRALTORCH_HOME, or in ~/.spiraltorch. spiraltorch tune\n"
-                 "--install adds to it. This command's --install replaces it, and discards the measurements that it was\n"
-                 "built from.\n",
+                 "--install adds to it too.\n",
         .examples = "  spiraltorch table tuner.json                    # inspect it\n"
                     "  spiraltorch table tuner.json --install          # use it from now on\n"
                     "  spiraltorch table a.json b.json --merge -o c.json\n"

@@ -61,6 +61,8 @@ enum { SHOWN_CELLS = 10 };
 /* Starts the signature of a checkpoint whose run had nothing left to measure. Any other run may replace such a checkpoint. */
 static const char finished_mark[] = "finished ";
 
+static const char merge_advice[] = "; without --out, results are merged into that file, so give --out FILE, which replaces FILE";
+
 static int read_settings(int argc, char **argv, settings *chosen) {
     const st_option options[] = {
         {.name = "budget", .kind = ST_OPTION_NUMBER, .value = "SECONDS", .target = &chosen->budget, .low = 1, .high = 604800,
@@ -79,8 +81,8 @@ static int read_settings(int argc, char **argv, settings *chosen) {
          .about = "threads per call, on the CPU only; default: 1 and all, or all with a FILE"},
         {.name = "device", .kind = ST_OPTION_TEXT, .value = "ID", .target = &chosen->device,
          .about = "where plans run: auto (default), or an id from spiraltorch devices"},
-        {.name = "out", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->out, .about = "the output table; default: "
-                                                                                                  "tuner.json"},
+        {.name = "out", .kind = ST_OPTION_TEXT, .value = "FILE", .target = &chosen->out,
+         .about = "write the table to this file, replacing it; default: merge into tuner.json"},
         {.name = "install", .kind = ST_OPTION_FLAG, .target = &chosen->install,
          .about = "install the results of this and earlier runs, for all programs that use the library"},
         {.name = "replace", .kind = ST_OPTION_FLAG, .target = &chosen->replace,
@@ -113,6 +115,7 @@ typedef struct survey_run {
     double start, kept;
     int finished; /* nothing is left to measure */
     int may_abandon; /* the end of the budget stops the cell that is being measured */
+    int has_earlier_table; /* into which the results are merged */
     int64_t resumed; /* cells from the checkpoint */
     st_tune_gains gains;
     int is_installed;
@@ -270,10 +273,11 @@ static int report(const survey_run *run, const summary *found) {
         printf("nothing is left to measure: the run that --resume continues had finished\n");
     }
     if (file->path) {
-        printf("tuned on %s in %.1f s, and wrote %s\n", file->path, found->seconds, run->chosen->out);
+        printf("tuned on %s in %.1f s, and %s %s\n", file->path, found->seconds, run->has_earlier_table ? "added to" : "wrote",
+               run->chosen->out);
     } else {
-        printf("%s: %lld entries from %lld grid points, measured in %.0f s\n", run->chosen->out, (long long)found->entries,
-               (long long)found->cells, found->seconds);
+        printf("%s: %lld entries from %s%lld grid points, measured in %.0f s\n", run->chosen->out, (long long)found->entries,
+               run->has_earlier_table ? "earlier runs and " : "", (long long)found->cells, found->seconds);
         printf("a plan beat the default at %lld grid points; the geometric mean speedup over all points is %.3f\n",
                (long long)found->changed, exp(found->gain));
     }
@@ -337,6 +341,14 @@ static int install(survey_run *run, const st_survey_model *model) {
     return 0;
 }
 
+static int write_table(survey_run *run, const st_survey_model *model, int64_t *entries) {
+    const settings *chosen = run->chosen;
+    run->has_earlier_table = !chosen->has_out && access(chosen->out, F_OK) == 0;
+    const st_status status = run->has_earlier_table ? st_survey_merge_table(run->survey, &run->device, model, NULL, chosen->out, entries)
+                                                    : st_survey_table(run->survey, &run->device, model, chosen->out, entries);
+    return status == ST_OK ? 0 : st_cli_fail("tune", "%s%s", st_last_message(), run->has_earlier_table ? merge_advice : "");
+}
+
 /* The table, the file to go on from, and the last word. */
 static int conclude(survey_run *run, int status) {
     summary found = {0, 0, 0, 0, 0, 0};
@@ -352,8 +364,9 @@ static int conclude(survey_run *run, int status) {
         return status != 0 ? status : kept;
     }
     const st_survey_model model = {sizeof model, run->tuner, st_tuner_predict};
-    if (st_survey_table(run->survey, &run->device, &model, run->chosen->out, &found.entries) != ST_OK) {
-        return st_cli_fail("tune", "%s", st_last_message());
+    status = write_table(run, &model, &found.entries);
+    if (status != 0) {
+        return status;
     }
     status = st_tune_gains_measure(run->tuner, run->survey, run->chosen->file.path ? (int32_t)found.cells : SHOWN_CELLS, &run->gains);
     if (status != 0) {
@@ -559,12 +572,17 @@ static int check_outputs(const settings *chosen) {
     if (st_cli_is_same_file(chosen->picture, chosen->out)) {
         return st_cli_usage("tune", "--picture: would overwrite the table '%s'; name another file", chosen->out);
     }
+    if (!chosen->has_out && st_survey_check_merge(NULL, NULL, chosen->out) != ST_OK) {
+        return st_cli_fail("tune", "%s%s", st_last_message(), merge_advice);
+    }
     return chosen->picture ? st_tune_gains_check_plot(chosen->picture) : ST_CLI_OK;
 }
 
 int st_cli_tune(int argc, char **argv) {
-    settings chosen = {.seed = 1, .out = "tuner.json"};
+    settings chosen = {.seed = 1};
     int status = read_settings(argc, argv, &chosen);
+    chosen.has_out = chosen.out != NULL;
+    if (!chosen.has_out) chosen.out = "tuner.json";
     if (status == ST_CLI_OK && chosen.replace && !chosen.install) {
         return st_cli_usage("tune", "--replace: requires --install");
     }

@@ -14,6 +14,7 @@ typedef struct settings {
     st_array_file file;
     int64_t budget, seed;
     int32_t resume, install, replace, json;
+    int32_t has_out; /* 0: `out` is the default, into which results are merged */
 } settings;
 
 typedef struct plan_lists {

@@ -164,10 +164,17 @@ ST_API st_status st_table_header(const st_table *table, const char *prefix, char
 
 /*
  * Installs a table for contexts made from now on, as tuner.json in the state folder, whole or not at all; what was
- * installed before is replaced. trust 1: its entries count as measured on every device of the backend that they name, or,
- * where they name none, on every device. ST_E_STATE: the state folder has no place; ST_E_IO; ST_E_MEMORY.
+ * installed before is replaced, and the tuner's findings are deleted. trust 1: its entries count as measured on every device of the
+ * backend that they name, or, where they name none, on every device. ST_E_STATE: the state folder has no place; ST_E_IO; ST_E_MEMORY.
  */
 ST_API st_status st_table_install(const st_table *table, int32_t trust);
+
+/*
+ * Like st_table_install, but keeps the installed entries and the tuner's findings. The new entries come last, so they win where they
+ * overlap, and installed ones that they cover entirely for the same device are dropped. trust applies only to the new entries. Errors as
+ * st_table_install and st_table_read_installed, and ST_E_CAPACITY: too many entries. On failure, nothing has changed.
+ */
+ST_API st_status st_table_add_installed(const st_table *table, int32_t trust);
 
 /*
  * Whether a table can be installed here, before minutes are spent on measuring one: makes the state folder where it is missing.

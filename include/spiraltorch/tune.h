@@ -221,6 +221,15 @@ ST_API st_status st_survey_table(const st_survey *survey, const st_survey_device
 ST_API st_status st_survey_make_table(const st_survey *survey, const st_survey_device *device, const st_survey_model *model,
                                       struct st_table **table);
 
+/*
+ * Like st_survey_table, but merges into the table at `path` as st_table_merge does, if there is one. *entries counts all its entries. parser
+ * NULL: the build's own. Errors as st_survey_table and st_table_read_file; ST_E_FORMAT also if the file has fields that a table does not
+ * keep. The file is then unchanged. st_survey_check_merge finds the errors of reading, before minutes are spent on measuring.
+ */
+ST_API st_status st_survey_merge_table(const st_survey *survey, const st_survey_device *device, const st_survey_model *model,
+                                       const st_json_parser *parser, const char *path, int64_t *entries);
+ST_API st_status st_survey_check_merge(const st_host *host, const st_json_parser *parser, const char *path);
+
 /* What an installation came to. */
 typedef struct st_survey_installed {
     uint32_t struct_size; /* sizeof(st_survey_installed), set by the caller */

@@ -168,7 +168,7 @@ def install(tmp_path, trust=False, **fields):
              "backend": "cpu", "device": match[1], "isa": match[2], "kernel_hash": "1", **fields}
     path = tmp_path / "tuner.json"
     path.write_text(json.dumps([entry]), encoding="utf-8")
-    run("table", path, "--install", *(["--trust"] if trust else []), check=0)
+    run("table", path, "--install", "--replace", *(["--trust"] if trust else []), check=0)
 
 
 def kernel_hash(tmp_path):

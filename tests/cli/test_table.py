@@ -196,6 +196,42 @@ def test_merge(tmp_path, state):
     assert "--merge" in error("table", "--installed", "--merge", status=2)
 
 
+def test_installing_adds_to_what_is_installed(tmp_path, state):
+    def installed():
+        return [(each["cols_min"], each["mk"], each.get("trusted", False)) for each in json.loads((state / "tuner.json").read_text())]
+
+    def install(cols_min, cols_max, mk, *options):
+        entries = [{"rows": 1, "cols_min": cols_min, "cols_max": cols_max, "k_max": 9, "sg": sg, "mk": mk} for sg in (True, False)]
+        run("table", put(tmp_path, entries), "--install", *options, check=0)
+
+    def family(cols):
+        return answer("plan", "--kind", "topk", "--rows", 1, "--cols", cols, "-k", 5, "--device", "cpu")["choice"]["mk"]
+
+    run("tune", "--shapes", "1x300", "-k", 2, "--kinds", "topk", "--dtypes", "f32", "--threads", 1, "--device", "cpu", "--install",
+        "--out", tmp_path / "own.json", check=0)
+    own, findings = json.loads((state / "tuner.json").read_text()), (state / "tuner.findings").read_bytes()
+    install(1000, 9000, 3, "--trust")
+    install(20000, 30000, 3)
+    install(5000, 6000, 0, "--trust")
+    assert installed()[1::2] == [(1000, 3, True), (20000, 3, False), (5000, 0, True)]
+    assert [family(cols) for cols in (4999, 5000, 6001)] == [3, 0, 3]
+    install(1000, 9000, 1)  # it covers two of them
+    assert installed()[1::2] == [(20000, 3, False), (1000, 1, False)]
+    assert json.loads((state / "tuner.json").read_text())[:1] == own and (state / "tuner.findings").read_bytes() == findings
+
+    install(7, 8, 0, "--replace")
+    assert installed() == [(7, 0, False)] * 2 and not (state / "tuner.findings").exists()
+
+
+def test_a_damaged_installed_table_is_replaced_only_on_request(tmp_path, state):
+    state.mkdir()
+    (state / "tuner.json").write_text("[{")
+    assert "--replace" in error("table", put(tmp_path, FIRST), "--install", status=1)
+    assert (state / "tuner.json").read_text() == "[{"
+    assert answer("table", put(tmp_path, FIRST), "--install", "--replace")["entries"] == len(FIRST)
+    assert "--replace: requires --install" in error("table", "x.json", "--replace", status=2)
+
+
 def test_a_failed_install_leaves_what_was_there(tmp_path, state):
     run("table", put(tmp_path, FIRST), "--install", check=0)
     before = (state / "tuner.json").read_bytes()

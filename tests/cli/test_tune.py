@@ -31,6 +31,31 @@ def table(folder):
     return json.loads((folder / "out/tuner.json").read_text())
 
 
+ONE_POINT = ["tune", "-k", "2", "--dtypes", "f32", "--kinds", "topk", "--threads", "1", "--device", "cpu", "--shapes"]
+FOREIGN = {"rows": 9, "cols_min": 1, "cols_max": 9, "k_max": 9, "sg": True, "mk": 1}
+needs_jansson = pytest.mark.skipif(answer("version")["features"]["jansson"] == "no", reason="this build cannot read a table")
+
+
+@needs_jansson
+def test_without_out_results_are_merged(tmp_path, home, monkeypatch):
+    monkeypatch.chdir(tmp_path / "out")
+    (tmp_path / "out/tuner.json").write_text(json.dumps([FOREIGN | {"trusted": True}]))
+    assert "2 entries from earlier runs and 1 grid" in run(*ONE_POINT, "1x300", env=home, check=0).out
+    assert answer(*ONE_POINT, "2x300", env=home)["entries"] == 3
+    assert [entry["rows"] for entry in table(tmp_path)] == [9, 1, 2] and table(tmp_path)[0]["trusted"]
+    run(*ONE_POINT, "3x300", "--out", "tuner.json", env=home, check=0)
+    assert [entry["rows"] for entry in table(tmp_path)] == [3]
+
+
+@needs_jansson
+@pytest.mark.parametrize("text", ["", '{"epochs": 3}', json.dumps([FOREIGN | {"comment": "mine"}]), json.dumps([FOREIGN | {"gain": 1}])])
+def test_a_file_that_merging_would_harm_is_refused_before_measuring(tmp_path, home, monkeypatch, text):
+    monkeypatch.chdir(tmp_path / "out")
+    (tmp_path / "out/tuner.json").write_text(text)
+    assert "--out" in error(*ONE_POINT, "1x300", env=home, status=1)
+    assert os.listdir() == ["tuner.json"] and (tmp_path / "out/tuner.json").read_text() == text
+
+
 def test_a_table_of_what_was_asked(tmp_path, home):
     done = tune(tmp_path, home, *SMALL, "--json")
     said = json.loads(done.out)

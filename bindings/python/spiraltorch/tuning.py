@@ -115,7 +115,7 @@ class _BudgetSpent(Exception):
 def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | int | None = None, *,
          kinds: Sequence[Literal["topk", "midk", "bottomk", "fft", "matmul"]] = _KINDS,
          dtypes: Sequence[str] = _DTYPES, threads: Sequence[int] | None = None,
-         device: str | None = "auto", budget: float = _BUDGET, out: str | os.PathLike[str] = "tuner.json", install: bool = False,
+         device: str | None = "auto", budget: float = _BUDGET, out: str | os.PathLike[str] | None = None, install: bool = False,
          resume: bool = False, seed: int = 1, progress: bool | None = None, replace: bool = False,
          data: Any = None, axis: int | None = None, verbose: bool | None = None, sorted: bool = True, lengths: Any = None,
          **unknown: NoReturn) -> Tuning:
@@ -131,9 +131,11 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | int |
         "fft" measures transforms of rows lines of cols complex numbers, whose parts are float32 or float64; k is not read for them.
         "matmul" measures the float32 product of a rows x k and a k x cols tensor, and needs a GPU as the device.
     threads: of one call; None is 1 and all, and on a GPU they do not matter. budget: seconds.
-    out: the table's file. install=True: contexts choose by what was found from now on, those of this process included, and by
-        what earlier calls found; with replace=True by this call's findings alone. resume=True: goes on from what an earlier
-        call kept beside out, with the same lists, device and kernels; it does not work with data.
+    out: the table's file, which is replaced. None merges into ./tuner.json, and raises ValueError before measuring if that is no
+        table, or has fields that merging would drop.
+    install=True: contexts choose by what was found from now on, those of this process included, and by what earlier calls found;
+        with replace=True by this call's findings alone. resume=True: goes on from what an earlier call kept beside out, with the
+        same lists, device and kernels; it does not work with data.
     progress: True or False; None shows a bar on a terminal.
     verbose: whether to print the times before and after tuning. None prints them if data is given, or on a terminal.
 
@@ -190,7 +192,9 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | int |
     survey.set_form(sorted, lengths)
     lists = repr((kinds, dtypes, threads, shapes, k)).replace("\n", " ") + " unsorted" * (not sorted)
     signature = "|".join([_engine.__version__, *survey.device, lists]).replace("\n", " ")
-    table = os.fspath(out)
+    table = "tuner.json" if out is None else os.fspath(out)
+    if out is None and (obstacle := survey.merge_obstacle(table)):
+        raise ValueError(f"out: is None, so results are merged into {table}, but {obstacle}; pass a file as out, which is replaced")
     state = _state_beside(table, survey.device[-1], lists, resume)
     if resume:
         survey.load(state, _FINISHED * _is_finished(_heading(state)) + signature)
@@ -230,8 +234,10 @@ def tune(shapes: Sequence[Sequence[int]] | None = None, k: Sequence[int] | int |
     found = survey.counts()
     if found["cells"] == 0:
         raise _nothing_measured(survey.rejected)
-    entries = survey.table(table)
-    keep(finished)
+    try:
+        entries = survey.merge(table) if out is None else survey.table(table)
+    finally:
+        keep(finished)
     gains, report = survey.gains(_SHOWN_CELLS if matrix is None else found["cells"])
     installed = bool(install) and found["wrong"] == 0
     if installed:

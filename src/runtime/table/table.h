@@ -39,6 +39,7 @@ struct st_table {
     char name[ST_SHOWN_PATH_BYTES];
     int64_t unknown;
     char unknown_name[32];
+    int32_t has_ignored_timings; /* an entry of its text has a gain or times, but no n */
     int32_t count, list_count, group_count, source_count;
     st_table_entry *entries;
     st_band *bands;
@@ -76,6 +77,16 @@ int64_t st_table_drop_hidden(st_table_entry *entries, int64_t count);
  */
 st_status st_table_parse(const st_host *host, const st_json_parser *parser, const char *text, size_t bytes, const char *name, int keep_trust,
                          st_table **table, st_table_problem *problem);
+
+/* st_table_read_file_by, with keep_trust as for st_table_parse. */
+st_status st_table_load_file(const st_host *host, const st_json_parser *parser, const char *path, int keep_trust, st_table **table,
+                             st_table_problem *problem);
+
+/*
+ * Makes a table of the entries of `earlier`, which may be NULL, followed by those of `added` with this trust. An earlier entry is dropped if
+ * an added one hides it, whichever of them is trusted. ST_E_CAPACITY, ST_E_MEMORY.
+ */
+st_status st_table_append(const st_table *earlier, const st_table *added, int32_t trust, st_table **joined);
 
 /* st_table_read_installed, by a parser; NULL: the build's own. */
 st_status st_table_load_installed(const st_host *host, const st_json_parser *parser, st_table **table, st_table_problem *problem);

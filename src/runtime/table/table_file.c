@@ -27,6 +27,11 @@ st_status st_table_read_file(const st_host *host, const char *path, st_table **t
 st_status st_table_read_file_by(const st_host *host, const st_json_parser *parser, const char *path, st_table **table,
                                 st_table_problem *problem) {
     ST_PLAIN_FLOATS;
+    return st_table_load_file(host, parser, path, 0, table, problem);
+}
+
+st_status st_table_load_file(const st_host *host, const st_json_parser *parser, const char *path, int keep_trust, st_table **table,
+                             st_table_problem *problem) {
     st_host resolved;
     st_source source;
     void *bytes = NULL;
@@ -37,7 +42,7 @@ st_status st_table_read_file_by(const st_host *host, const st_json_parser *parse
     if (status != ST_OK) return status;
     if ((status = st_source_open(path, &source)) != ST_OK) return status;
     status = st_source_read_text(&resolved, &source, READ, &bytes, &size, &count);
-    if (status == ST_OK) status = st_table_parse(&resolved, parser, bytes, count, source.name, 0, table, problem);
+    if (status == ST_OK) status = st_table_parse(&resolved, parser, bytes, count, source.name, keep_trust, table, problem);
     st_release(&resolved, bytes, size);
     st_source_close(&source);
     return status;
@@ -111,7 +116,22 @@ static st_status remove_state(const char *file) {
     return st_fail_system(errno, "%s: cannot remove it", st_show_path(shown, path));
 }
 
-st_status st_table_install(const st_table *table, int32_t trust) {
+static st_status replace_installed(const st_table *table, int32_t trust) {
+    const st_status status = st_table_put_installed(table, trust ? ST_MARKS_TRUST : ST_MARKS_NONE);
+    return status == ST_OK ? remove_state(ST_FINDINGS_FILE) : status; /* the findings were the old table's */
+}
+
+static st_status add_to_installed(const st_table *table, int32_t trust) {
+    st_table *earlier = NULL, *joined = NULL;
+    st_status status = st_table_load_installed(&table->host, NULL, &earlier, NULL);
+    if (status == ST_OK) status = st_table_append(earlier, table, trust, &joined);
+    if (status == ST_OK) status = st_table_put_installed(joined, ST_MARKS_OWN);
+    st_table_close(joined);
+    st_table_close(earlier);
+    return status;
+}
+
+static st_status install_under_lock(const st_table *table, int32_t trust, st_status (*install)(const st_table *table, int32_t trust)) {
     ST_PLAIN_FLOATS;
     if (table == NULL) return st_fail(ST_E_ARGUMENT, "table is NULL");
     if (trust != 0 && trust != 1) return st_fail(ST_E_ARGUMENT, "trust is %d; use 0 or 1", trust);
@@ -119,11 +139,14 @@ st_status st_table_install(const st_table *table, int32_t trust) {
     st_status status = st_state_folder_make();
     if (status == ST_OK) status = st_table_lock_installed(&lock);
     if (status != ST_OK) return status;
-    status = st_table_put_installed(table, trust ? ST_MARKS_TRUST : ST_MARKS_NONE);
-    if (status == ST_OK) status = remove_state(ST_FINDINGS_FILE); /* the findings were the old table's */
+    status = install(table, trust);
     st_lock_give(lock);
     return status;
 }
+
+st_status st_table_install(const st_table *table, int32_t trust) { return install_under_lock(table, trust, replace_installed); }
+
+st_status st_table_add_installed(const st_table *table, int32_t trust) { return install_under_lock(table, trust, add_to_installed); }
 
 st_status st_table_check_install(void) { return st_state_folder_make(); }
 

@@ -19,7 +19,7 @@ static int hides(const st_table_entry *later, const st_table_entry *entry) {
     return later->cols_min <= entry->cols_min && later->cols_max >= entry->cols_max && later->k_min <= entry->k_min &&
            later->k_max >= entry->k_max && later->rows == entry->rows && later->sg == entry->sg && later->kind == entry->kind &&
            later->dtype == entry->dtype && later->bits == entry->bits && later->threads == entry->threads &&
-           later->trusted == entry->trusted && strcmp(later->backend, entry->backend) == 0 && strcmp(later->device, entry->device) == 0 &&
+           strcmp(later->backend, entry->backend) == 0 && strcmp(later->device, entry->device) == 0 &&
            strcmp(later->driver, entry->driver) == 0 && strcmp(later->isa, entry->isa) == 0 &&
            strcmp(later->kernel_hash, entry->kernel_hash) == 0 && is_as_general(later, entry);
 }
@@ -29,7 +29,7 @@ int64_t st_table_drop_hidden(st_table_entry *entries, int64_t count) {
     for (int64_t i = 0; i < count; i++) {
         int is_hidden = 0;
         for (int64_t later = i + 1; later < count && !is_hidden; later++) {
-            is_hidden = hides(&entries[later], &entries[i]);
+            is_hidden = hides(&entries[later], &entries[i]) && entries[later].trusted == entries[i].trusted;
         }
         if (!is_hidden) {
             entries[kept++] = entries[i]; /* safe in place: kept <= i, and the loops only read entries after i from now on */
@@ -59,6 +59,35 @@ static int64_t lay_out(const st_table *const *tables, int32_t table_count, st_ta
     return count;
 }
 
+static st_status build_joined(const st_host *host, const st_table_entry *entries, int64_t count, st_table **joined) {
+    if (count <= ST_TABLE_MOST_ENTRIES) return st_table_build(host, entries, (int32_t)count, "merged tables", joined);
+    return st_fail(ST_E_CAPACITY, "together they have %lld entries; a table may have %d", (long long)count, ST_TABLE_MOST_ENTRIES);
+}
+
+static int is_hidden_by(const st_table *table, const st_table_entry *entry) {
+    for (int32_t i = 0; i < table->count; i++)
+        if (hides(&table->entries[i], entry)) return 1;
+    return 0;
+}
+
+st_status st_table_append(const st_table *earlier, const st_table *added, int32_t trust, st_table **joined) {
+    const int32_t earlier_count = earlier == NULL ? 0 : earlier->count;
+    const size_t bytes = ((size_t)earlier_count + (size_t)added->count + 1) * sizeof(st_table_entry);
+    st_table_entry *entries = st_allocate(&added->host, bytes);
+    int64_t count = 0;
+    if (entries == NULL) return st_fail(ST_E_MEMORY, "no memory for %d entries", earlier_count + added->count);
+    for (int32_t i = 0; i < earlier_count; i++)
+        if (!is_hidden_by(added, &earlier->entries[i])) entries[count++] = earlier->entries[i];
+    for (int32_t i = 0; i < added->count; i++, count++) {
+        entries[count] = added->entries[i];
+        entries[count].trusted = trust;
+        entries[count].from_findings = 0;
+    }
+    const st_status status = build_joined(&added->host, entries, count, joined);
+    st_release(&added->host, entries, bytes);
+    return status;
+}
+
 st_status st_table_merge(const st_host *host, const st_table *const *tables, int32_t count, st_table **merged) {
     ST_PLAIN_FLOATS;
     st_host resolved;
@@ -86,9 +115,7 @@ st_status st_table_merge(const st_host *host, const st_table *const *tables, int
         return st_fail(ST_E_MEMORY, "no memory for %lld entries", (long long)most);
     }
     const int64_t kept = st_table_drop_hidden(entries, lay_out(tables, count, entries));
-    status = kept <= ST_TABLE_MOST_ENTRIES
-                 ? st_table_build(&resolved, entries, (int32_t)kept, "merged tables", merged)
-                 : st_fail(ST_E_CAPACITY, "together they have %lld entries; a table may have %d", (long long)kept, ST_TABLE_MOST_ENTRIES);
+    status = build_joined(&resolved, entries, kept, merged);
     st_release(&resolved, entries, bytes);
     return status;
 }

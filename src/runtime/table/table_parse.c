@@ -37,6 +37,7 @@ struct reader {
     int32_t entry; /* from 1; 0: none yet */
     int64_t unknown;
     char unknown_name[32];
+    int32_t has_ignored_timings;
     st_table_problem problem;
 };
 
@@ -262,7 +263,10 @@ static st_status read_choice_field(struct reader *reader, int32_t position, cons
 }
 
 static st_status check_whole(struct reader *reader, st_table_entry *entry, uint32_t seen) {
-    if (entry->n == 0) entry->mean_log_ns = entry->var_log_ns = entry->gain = entry->gain_error = 0;
+    if (entry->n == 0) {
+        reader->has_ignored_timings |= entry->mean_log_ns != 0 || entry->var_log_ns != 0 || entry->gain != 0 || entry->gain_error != 0;
+        entry->mean_log_ns = entry->var_log_ns = entry->gain = entry->gain_error = 0;
+    }
     for (int i = 0; i < FIELDS; i++)
         if (fields[i].required && !(seen >> i & 1)) return wrong(reader, fields[i].name, "is missing");
     if (!(entry->decided >> ST_FIELD_MK & 1)) return wrong(reader, "mk", "is missing");
@@ -401,6 +405,7 @@ st_status st_table_parse(const st_host *host, const st_json_parser *parser, cons
     }
     if (status == ST_OK) {
         (*table)->unknown = reader.unknown;
+        (*table)->has_ignored_timings = reader.has_ignored_timings;
         memcpy((*table)->unknown_name, reader.unknown_name, sizeof reader.unknown_name);
     } else if (status == ST_E_FORMAT && problem != NULL) {
         *problem = reader.problem;

@@ -26,6 +26,18 @@ def slow_rule(monkeypatch):
     st.reload()
 
 
+def test_without_out_results_are_merged(tmp_path):
+    def rows_after(rows, **options):
+        st.tune(data=np.zeros((rows, 99)), k=2, verbose=False, **options)
+        return [entry["rows"] for entry in json.loads((tmp_path / "tuner.json").read_text())]
+
+    assert [rows_after(1), rows_after(2), rows_after(3, out="tuner.json")] == [[1], [1, 2], [3]]
+    (tmp_path / "tuner.json").write_text('{"epochs": 3}')
+    with pytest.raises(ValueError, match=r"^out: .*tuner\.json"):
+        rows_after(4)
+    assert (tmp_path / "tuner.json").read_text() == '{"epochs": 3}'
+
+
 @with_growing_patience
 def test_a_slow_rule_shows_as_a_gain(slow_rule, capsys, patience=1):
     found = st.tune(data=np.random.default_rng(0).normal(size=1 << 17).astype("float32"), k=[8], budget=4 * patience)

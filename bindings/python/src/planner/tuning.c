@@ -439,16 +439,30 @@ static st_status save(st_survey *made, const char *path, const char *signature) 
 static PyObject *survey_save(PyObject *self, PyObject *arguments) { return with_state(self, arguments, save); }
 static PyObject *survey_load(PyObject *self, PyObject *arguments) { return with_state(self, arguments, st_survey_load); }
 
-static PyObject *survey_table(PyObject *self, PyObject *path) {
+static PyObject *write_table(PyObject *self, PyObject *path, int merges) {
     survey *made = (survey *)self;
     st_py_state *state = st_py_state_of_type(Py_TYPE(self));
     const st_survey_model model = {sizeof model, made->tuner, st_tuner_predict};
     int64_t entries = 0;
     PyObject *bytes = begin(made, state) < 0 ? NULL : path_bytes(path);
     if (bytes == NULL) return NULL;
-    const st_status status = st_survey_table(made->survey, &made->found, &model, PyBytes_AsString(bytes), &entries);
+    const char *name = PyBytes_AsString(bytes);
+    const st_status status = merges ? st_survey_merge_table(made->survey, &made->found, &model, st_py_json_parser(), name, &entries)
+                                    : st_survey_table(made->survey, &made->found, &model, name, &entries);
     Py_DECREF(bytes);
     return status == ST_OK ? PyLong_FromLongLong(entries) : st_py_raise(state, status);
+}
+
+static PyObject *survey_table(PyObject *self, PyObject *path) { return write_table(self, path, 0); }
+static PyObject *survey_merge(PyObject *self, PyObject *path) { return write_table(self, path, 1); }
+
+static PyObject *survey_merge_obstacle(PyObject *self, PyObject *path) {
+    (void)self;
+    PyObject *bytes = path_bytes(path);
+    if (bytes == NULL) return NULL;
+    const st_status status = st_survey_check_merge(NULL, st_py_json_parser(), PyBytes_AsString(bytes));
+    Py_DECREF(bytes);
+    return st_py_text(status == ST_OK ? "" : st_last_message());
 }
 
 static PyObject *survey_install(PyObject *self, PyObject *replace) {
@@ -491,6 +505,8 @@ PyTypeObject *st_py_survey_type(PyObject *module) {
         {"load", survey_load, METH_VARARGS, "Reads what was kept under the same line."},
         {"install", survey_install, METH_O, "Adds the findings to those beside the installed table, or replaces them, and makes it anew."},
         {"table", survey_table, METH_O, "Writes the findings as a table, and answers the number of its entries."},
+        {"merge", survey_merge, METH_O, "Like table, but merge into the file's table, if there is one."},
+        {"merge_obstacle", survey_merge_obstacle, METH_O, "Return why merge cannot read this file, or an empty string if it can."},
         {NULL, NULL, 0, NULL}};
     static PyGetSetDef attributes[] = {{"device", survey_device, NULL, "Backend, name, driver, instruction set and kernels.", NULL},
                                        {"rejected", survey_rejected, NULL, "A message for each wrong or unconfirmed plan.", NULL},
