@@ -119,6 +119,7 @@ static void print_device(const look *report, const st_table_finding *finding) {
     int counts = finding->standing == ST_STANDING_MEASURED || finding->standing == ST_STANDING_TRUSTED;
     const char *verdict = counts ? "entries count" : "entries are only hints";
     if (finding->entries == 1) verdict = counts ? "entry counts" : "entry is only a hint";
+    if (finding->standing == ST_STANDING_SUBGROUPS) verdict = finding->entries == 1 ? "entry cannot apply" : "entries cannot apply";
     printf("  %-10s%d %s", finding->id[0] ? finding->id : "-", (int)finding->entries, verdict);
     printf("%s: %s", calls_of(entry.device), finding->why);
     putchar('\n');
@@ -209,7 +210,7 @@ static void write_words(st_json_writer *json, const st_table_finding *finding) {
 
 static void write_device(st_json_writer *json, const look *report, const st_table_finding *finding) {
     static const char *const standings[] = {"",    "measured", "trusted", "unnamed", "backend", "device",
-                                            "isa", "driver",   "kernels", "caps"};
+                                            "isa", "driver",   "kernels", "caps",    "subgroups"};
     st_table_entry entry = entry_at(report->table, finding->entry - 1);
     st_json_member_integer(json, "entries", finding->entries);
     st_json_member_integer(json, "first", finding->entry);

@@ -105,7 +105,7 @@ ST_API int64_t st_table_unknown(const st_table *table, char name[32]);
  * How an entry stands to a device. MEASURED: on this very device, with these kernels. TRUSTED: installed with trust, and
  * for this backend or none in particular. All others are hints of little weight: UNNAMED, the entry does not say all of
  * backend, device and kernels; or the first that differs: backend, device, instruction set, driver, kernels; or the plan is
- * for other caps than the device has.
+ * for other caps than the device has. SUBGROUPS, only in reports: no plan here can use the entry, because its sg is not the device's.
  */
 enum {
     ST_STANDING_MEASURED = 1,
@@ -116,7 +116,8 @@ enum {
     ST_STANDING_ISA = 6,
     ST_STANDING_DRIVER = 7,
     ST_STANDING_KERNELS = 8,
-    ST_STANDING_CAPS = 9
+    ST_STANDING_CAPS = 9,
+    ST_STANDING_SUBGROUPS = 10
 };
 
 /* Kinds of findings in a table's report. */
@@ -124,7 +125,8 @@ enum { ST_FINDING_GAP = 1, ST_FINDING_OVERLAP = 2, ST_FINDING_DEVICE = 3 };
 
 /*
  * GAP: columns and k between those of entries, that no entry is for. OVERLAP: an area that two entries are for, where
- * `other`, the later one, holds. DEVICE: a device that entries name, `entry` being the first, and how they stand here.
+ * `other`, the later one, holds. DEVICE: a device that entries name, `entry` being the first, and how they stand here. Its
+ * entries with and without sg get a finding each if they stand differently.
  */
 typedef struct st_table_finding {
     uint32_t struct_size;

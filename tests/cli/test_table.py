@@ -196,6 +196,18 @@ def test_merge(tmp_path, state):
     assert "--merge" in error("table", "--installed", "--merge", status=2)
 
 
+def test_only_entries_that_a_plan_can_use_count(tmp_path):
+    has_simd = next(device for device in answer("devices") if device["id"] == "cpu")["caps"]["subgroup"]
+    entries = [{"rows": 1, "cols_min": cols, "cols_max": cols, "k_max": 9, "sg": sg, "mk": 3, "backend": "cpu"}
+               for cols, sg in ((100, not has_simd), (200, has_simd), (300, not has_simd))]
+    report = answer("table", put(tmp_path, entries), "--install", "--trust")
+    assert [(each["first"], each["entries"], each["counts"], each["standing"]) for each in report["devices"]] == [
+        (1, 2, False, "subgroups"), (2, 1, True, "trusted")]
+    assert "2 entries cannot apply: sg is " in run("table", "--installed", check=0).out
+    plans = [answer("plan", "--kind", "topk", "--rows", 1, "--cols", cols, "-k", 5, "--device", "cpu") for cols in (100, 200)]
+    assert [plan["source"] for plan in plans] == ["fallback", "table"]
+
+
 def test_installing_adds_to_what_is_installed(tmp_path, state):
     def installed():
         return [(each["cols_min"], each["mk"], each.get("trusted", False)) for each in json.loads((state / "tuner.json").read_text())]

@@ -25,31 +25,57 @@ static void add(struct findings *findings, const st_table_finding *finding) {
 
 /* How near a standing comes to a measurement of this device, from 0. */
 static int remoteness(int32_t standing) {
-    static const int order[] = {[ST_STANDING_MEASURED] = 0, [ST_STANDING_TRUSTED] = 1, [ST_STANDING_KERNELS] = 2,
-                                [ST_STANDING_DRIVER] = 3,   [ST_STANDING_ISA] = 4,     [ST_STANDING_DEVICE] = 5,
-                                [ST_STANDING_UNNAMED] = 6,  [ST_STANDING_BACKEND] = 7};
+    static const int order[] = {[ST_STANDING_MEASURED] = 0, [ST_STANDING_TRUSTED] = 1,   [ST_STANDING_KERNELS] = 2,
+                                [ST_STANDING_DRIVER] = 3,   [ST_STANDING_ISA] = 4,       [ST_STANDING_DEVICE] = 5,
+                                [ST_STANDING_UNNAMED] = 6,  [ST_STANDING_SUBGROUPS] = 7, [ST_STANDING_BACKEND] = 8};
     return order[standing];
 }
 
-static void report_source(const st_table *table, int32_t source, const st_device_identity *here, int32_t here_count,
-                          struct findings *findings) {
-    const st_table_entry *entry = &table->entries[table->sources[source]];
+/* As in st_table_find, a device sees only the entries with its own sg. A hint without a backend is not meant for any one device. */
+static int32_t standing_in_plans(const st_table_entry *entry, const st_device_identity *device) {
+    const int32_t standing = st_standing_of(entry, device);
+    if (standing == ST_STANDING_BACKEND || st_is_of_other_kind(entry, device->caps.backend)) return ST_STANDING_BACKEND;
+    if (standing == ST_STANDING_UNNAMED && entry->backend[0] == '\0') return standing;
+    return entry->sg == device->caps.subgroup ? standing : ST_STANDING_SUBGROUPS;
+}
+
+/* How `count` entries like this one stand to the device here that is nearest to them. */
+static st_table_finding judge_entries(const st_table_entry *entry, int32_t count, const st_device_identity *here, int32_t here_count) {
     const st_device_identity *nearest = NULL;
     int32_t standing = entry->backend[0] == '\0' ? ST_STANDING_UNNAMED : ST_STANDING_BACKEND;
     for (int32_t i = 0; i < here_count; i++) {
-        const int32_t other = st_standing_of(entry, &here[i]);
+        const int32_t other = standing_in_plans(entry, &here[i]);
         if (other == ST_STANDING_BACKEND || (nearest != NULL && remoteness(other) >= remoteness(standing))) continue;
         nearest = &here[i];
         standing = other;
     }
-    st_table_finding finding = {.struct_size = sizeof finding,
-                                .what = ST_FINDING_DEVICE,
-                                .entry = entry->number,
-                                .entries = table->source_size[source],
-                                .standing = standing};
+    st_table_finding finding = {
+        .struct_size = sizeof finding, .what = ST_FINDING_DEVICE, .entry = entry->number, .entries = count, .standing = standing};
     if (nearest != NULL && standing != ST_STANDING_UNNAMED) snprintf(finding.id, sizeof finding.id, "%s", nearest->id);
-    st_standing_text(standing, entry, nearest, finding.why);
+    if (nearest != NULL && standing == ST_STANDING_SUBGROUPS)
+        snprintf(finding.why, sizeof finding.why, "sg is %s, but this device %s %s", entry->sg ? "true" : "false",
+                 entry->sg ? "lacks" : "has", nearest->caps.backend == ST_BACKEND_CPU ? "SIMD" : "subgroups");
+    else
+        st_standing_text(standing, entry, nearest, finding.why);
+    return finding;
+}
+
+static void report_source(const st_table *table, int32_t source, const st_device_identity *here, int32_t here_count,
+                          struct findings *findings) {
+    const st_table_entry *first = &table->entries[table->sources[source]], *flipped = NULL; /* the first with the other sg */
+    int32_t flipped_count = 0;
+    for (const st_band *band = table->bands; band < table->bands + table->count; band++) {
+        const st_table_entry *entry = &table->entries[band->entry];
+        if (band->source != source || entry->sg == first->sg) continue;
+        if (flipped_count++ == 0 || entry < flipped) flipped = entry;
+    }
+
+    st_table_finding finding = judge_entries(first, table->source_size[source] - flipped_count, here, here_count);
+    const st_table_finding other = flipped != NULL ? judge_entries(flipped, flipped_count, here, here_count) : finding;
+    const int stand_alike = other.standing == finding.standing && strcmp(other.id, finding.id) == 0;
+    if (stand_alike) finding.entries += flipped_count;
     add(findings, &finding);
+    if (!stand_alike) add(findings, &other);
 }
 
 /* ---- gaps and overlaps: entries of one list that name the same device and dtype -------------------------------------- */

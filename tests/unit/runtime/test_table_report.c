@@ -158,16 +158,17 @@ static void test_devices(void **state) {
     assert_int_equal(st_table_look_over(table, here, 2, NULL, 0, &count), ST_OK);
     assert_true(count > 4);
     assert_int_equal(st_table_look_over(table, here, 2, found, 4, &count), ST_E_CAPACITY);
+    assert_int_equal(st_table_look_over(table, here, 2, findings, MOST, &count), ST_OK);
+    assert_int_equal(found[3].entry, findings[3].entry);
     int32_t entries = 0, measured = 0;
-    for (int i = 0; i < 4; i++) {
-        const st_table_finding *finding = &found[i];
-        assert_int_equal(finding->what, ST_FINDING_DEVICE);
+    for (const st_table_finding *finding = findings; finding->what == ST_FINDING_DEVICE; finding++) {
         entries += finding->entries;
         measured += finding->standing == ST_STANDING_MEASURED;
         const st_table_entry *entry = &table->entries[finding->entry - 1];
         if (strcmp(entry->device, "First") == 0) {
-            assert_int_equal(finding->standing, ST_STANDING_DEVICE);
-            assert_non_null(strstr(finding->why, "First"));
+            const int has_own_sg = entry->sg == here[0].caps.subgroup;
+            assert_int_equal(finding->standing, has_own_sg ? ST_STANDING_DEVICE : ST_STANDING_SUBGROUPS);
+            assert_non_null(strstr(finding->why, has_own_sg ? "First" : "sg is"));
             assert_string_equal(finding->id, "cpu");
         }
     }
