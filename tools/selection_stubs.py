@@ -11,7 +11,6 @@ import textwrap
 from pathlib import Path
 
 import spiraltorch
-from spiraltorch._inputs import table_defaults
 
 FOLDER = Path(__file__).resolve().parents[1] / "bindings/python/spiraltorch"
 HEADER = """# SPDX-License-Identifier: AGPL-3.0-or-later
@@ -68,8 +67,8 @@ def parameters(function: ast.FunctionDef, narrowed: dict[str, str]) -> list[str]
         typed = f"{parameter.arg}: {narrowed.get(parameter.arg) or ast.unparse(parameter.annotation or ast.Name('Any'))}"
         if default is None:
             return typed
-        if isinstance(default, ast.Name):  # those of table_defaults print as the literals that they stand for
-            return f"{typed} = {getattr(table_defaults, default.id)!r}" if hasattr(table_defaults, default.id) else f"{typed} = ..."
+        if isinstance(default, ast.Name):
+            return f"{typed} = ..."
         return f"{typed} = {ast.unparse(default)}"
 
     given = function.args

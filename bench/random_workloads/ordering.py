@@ -92,7 +92,7 @@ def topk(case: Case) -> None:
     k = case.choose([1, 3, 5, 10, 10, 50, 100, 1000, data.length // 10])
     k = case.record("k", max(1, min(k, data.length // 2)))
     largest, is_sorted = case.record("largest", case.chance(0.75)), case.record("sorted", case.chance(0.8))
-    function = st.Tensor.topk if isinstance(data.x, st.Tensor) else st.topk
+    function = st.Tensor.topk if isinstance(data.x, st.Tensor) else partial(st.topk, nan="greatest")
     case.ours = lambda: function(data.x, k, axis, largest, is_sorted)
     add_selection_peers(case, data, axis, k, largest, is_sorted)
 

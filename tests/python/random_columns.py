@@ -53,7 +53,7 @@ class Node(NamedTuple):
 class ArrowColumn(Stream):
     """Can be exported repeatedly. The extension reads only the columns of libraries that are known to keep them in memory."""
 
-    __module__ = "nanoarrow"
+    __module__, n_children = "nanoarrow", 0
 
     def __init__(self, nodes):
         super().__init__(len(nodes))
@@ -89,7 +89,7 @@ class ArrowColumn(Stream):
 
 
 class ArrowTable(ArrowColumn):
-    __module__ = "nanoarrow"
+    __module__, n_children = "nanoarrow", 0
 
     @property
     def columns(self):

@@ -18,10 +18,11 @@ PICKLED = [each for each in RECORDS if each.values[2]["pickled"]]
 NOT_STORED = {"nn.Flatten": {"first", "last"}, "nn.LayerNorm": {"shape"}, "nn.MaxPool2d": {"size"},
               "nn.MultiheadAttention": {"heads", "width"}, "data.DataLoader": {"batch_sampler"},
               "data.DataLoader.shuffled": {"batch_sampler"}}
-# Record 12 made these with other seeded numbers or defaults than PyTorch's, which new objects have.
+# Record 12 made these with other seeded numbers or defaults than new objects have.
 OTHER_DEFAULTS = {f"12-{name}" for name in """
     Generator data.DataLoader data.DataLoader.shuffled data.RandomSampler nn.Conv2d nn.ConvTranspose2d nn.LazyConv2d nn.LazyConvTranspose2d
     nn.MaxPool1d nn.MaxPool2d nn.MaxPool3d nn.MultiheadAttention nn.RMSNorm utils.data.SubsetRandomSampler utils.data.WeightedRandomSampler
+    Grouped.arrow Grouped.levels Grouped.numbered_columns Grouped.polars Grouped.time_zone PartialQuantile
 """.split()}
 
 

@@ -27,7 +27,7 @@ except ImportError as error:
     raise ImportError(f"spiraltorch.dask needs the package {missing}: pip install 'dask[array]'", name=missing) from error
 
 from ._core import units
-from ._inputs.table_defaults import ALL_AXES, LOWER, warn_of_defaults
+from ._inputs.table_defaults import LEFT_OUT, SELECTION, STATISTIC
 from ._partitioned import dask_groupby as groups, dask_rechunk, dask_topk as chunks, shards, two_pass_quantile as parts
 from ._partitioned.dask_lineage import calls_of_layers
 from ._partitioned.dask_passes import TwoPasses, new_keys, new_name, with_layer
@@ -71,12 +71,12 @@ def _best(x: Any, axes: tuple[int, ...], k: int, rule: dict[str, Any]) -> Any:
                         keepdims=True, dtype=object, name="topk", meta=np.empty((0,) * x.ndim, dtype=object))
 
 
-def _holes(x: Any, axes: tuple[int, ...], nan: str) -> tuple[Any, Any]:
+def _holes(x: Any, axes: tuple[int, ...], nan: str | None) -> tuple[Any, Any]:
     """For nan='error', return the location of the first NaN as arguments for _each. The ranked axes are moved last."""
     if nan != "error":
         return None, None
     rows = da.moveaxis(x, axes, range(-len(axes), 0)) if len(axes) < x.ndim else x
-    found = _best(rows.map_blocks(chunks.is_nan, dtype="u1"), tuple(range(x.ndim)), 1, {})
+    found = _best(rows.map_blocks(chunks.is_nan, dtype="u1"), tuple(range(x.ndim)), 1, {"largest": True, "nan": "greatest"})
     return found, tuple(range(-x.ndim, 0))
 
 
@@ -138,7 +138,7 @@ def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_t
     return cells(bounds.dask, tasks, counts, first.name, bounds.name), bounds
 
 
-def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *, nan: _NanRule = "greatest",
+def topk(x: Any, k: int, dim: int | None = LEFT_OUT, largest: bool = True, sorted: bool = True, *, nan: _NanRule | None = None,
          axis: Any = ...) -> TopK[Any]:
     """Select the k largest elements along an axis, with the same results as spiraltorch.topk.
 
@@ -156,8 +156,10 @@ def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: boo
     >>> spiraltorch.dask.topk(x, 2).indices.compute().tolist()
     [[2, 0], [1, 3]]
     """
-    x = _array(x)
+    source, x = x, _array(x)
+    _, nan = _engine.apply_defaults(source, SELECTION, dim is axis is LEFT_OUT, nan)
     probe = _engine.topk(np.zeros((1,) * x.ndim, x.dtype), 1, dim, largest, sorted, nan=nan, axis=axis)
+    dim = -1 if dim is LEFT_OUT else dim
     axes = axes_of(dim if axis is ... else axis, ..., x.ndim)
     length = math.prod(x.shape[one] for one in axes)
     if not hasattr(k, "__index__"):
@@ -174,14 +176,14 @@ def topk(x: Any, k: int, dim: int | None = -1, largest: bool = True, sorted: boo
                         _each(chunks.taken, out, *inputs, None, None, which="places", dtype="i8", **words))
 
 
-def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear", keepdim: bool = False, nan: _NanUse = "propagate",
+def quantile(x: Any, q: ArrayLike, dim: Any = LEFT_OUT, *, method: _Method = "linear", keepdim: bool = False, nan: _NanUse | None = None,
              axis: Any = ..., keepdims: Any = ..., by: object = None) -> Any:
     """Compute exact quantiles along an axis, with the same results as spiraltorch.quantile.
 
     x: as for topk. The other arguments are as for spiraltorch.quantile, except that there are no weights.
     by: group keys for a Series or DataFrame: a Series of the same table, the name of a column of x, or a list of these. As with pandas'
-        groupby, named columns are left out of the values, and the result is indexed by group, and then by q if q is a sequence. Pass
-        nan='omit' to skip NaNs as pandas does. Small groups are shuffled in one pass.
+        groupby, named columns are left out of the values, and the result is indexed by group, and then by q if q is a sequence.
+        Small groups are shuffled in one pass.
 
     The first pass bounds each quantile, and the second gathers the elements between the bounds. For m quantiles, a chunk's row of n
     elements sends up to about 5 sqrt(n m). An array of up to 1 GB, the Dask setting spiraltorch.kept-bytes, stays in memory between the
@@ -200,6 +202,8 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
     >>> spiraltorch.dask.quantile(x, [0.5, 0.999]).compute().tolist()
     [249500.5, 996005.997]
     """
+    _, nan = _engine.apply_defaults(x, STATISTIC, dim is axis is LEFT_OUT and by is None and hasattr(x, "dask"), nan)
+    dim = None if dim is LEFT_OUT else dim
     if by is not None:
         if dim is not None or axis is not ... or keepdim or keepdims is not ...:
             raise TypeError("by: groups the rows of a table, so dim and keepdim do not apply; leave them out")
@@ -229,23 +233,20 @@ def quantile(x: Any, q: ArrayLike, dim: Any = None, *, method: _Method = "linear
                  nan=nan, keeps=keeps, is_one=wanted.ndim == 0, dtype=dtype, new_axes=new)
 
 
-def median(x: object, dim: object = ALL_AXES, *, method: _Method = LOWER, keepdim: bool = False, nan: _NanUse = "propagate",
+def median(x: object, dim: object = LEFT_OUT, *, method: _Method = "linear", keepdim: bool = False, nan: _NanUse | None = None,
            axis: object = ..., keepdims: object = ..., by: object = None) -> Any:
-    """Compute the exact median along an axis. For an even count, the default is the lower of the two middle elements.
+    """Compute the exact median along an axis. For an even count, the default is the mean of the two middle elements.
 
     Arguments are as for spiraltorch.median. For x, by and the errors, see quantile.
 
     Returns a Dask array, or with by a Dask Series or DataFrame.
 
-    Warns with DefaultsWarning if method is left out, or dim for a DataFrame of several columns without by.
-
     >>> import dask.array, spiraltorch
     >>> x = dask.array.from_array([[4, 1, 3, 2], [9, 7, 8, 6]], chunks=2)
-    >>> spiraltorch.dask.median(x, dim=1, method="lower").compute().tolist()
-    [2, 7]
+    >>> spiraltorch.dask.median(x, dim=1).compute().tolist()
+    [2.5, 7.5]
     """
-    found = quantile(x, 0.5, None if dim is ALL_AXES else dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims, by=by)
-    return warn_of_defaults("dask.median", x, found, method is LOWER, dim is ALL_AXES and axis is ... and by is None, False)
+    return quantile(x, 0.5, dim, method=method, keepdim=keepdim, nan=nan, axis=axis, keepdims=keepdims, by=by)
 
 
 def nlargest(frame: object, n: int, column: object, by: object) -> Any:

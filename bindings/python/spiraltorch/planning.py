@@ -132,8 +132,11 @@ def plan(rows: int, cols: int, k: int | None = None, *, kind: Literal["topk", "m
     return Plan(_engine.plan(kind, rows, cols, k or 0, lo or 0, hi or batch or 0, descending, dtype, sorted, nan, device, caps))
 
 
-def explain(x: _Exporter | _Buffer | _Viewed, k: int, dim: int | None = -1, largest: bool = True, sorted: bool = True, *,
-            nan: _NanChoice = "greatest", lengths: _Lengths = None, device: str | None = "auto", axis: Any = ...,
+_LEFT_OUT: Any = ...  # the last axis, but a data frame needs one
+
+
+def explain(x: _Exporter | _Buffer | _Viewed, k: int, dim: int | None = _LEFT_OUT, largest: bool = True, sorted: bool = True, *,
+            nan: _NanChoice | None = None, lengths: _Lengths = None, device: str | None = "auto", axis: Any = ...,
             run: bool = False) -> Plan:
     """Why topk takes its time for this very array, and what would be faster; print the answer.
 

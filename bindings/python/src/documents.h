@@ -4,21 +4,24 @@
 #define ST_PY_DOCUMENTS_H
 
 #define ST_PY_DOC_TOPK                                                                                                           \
-    "topk(x, k, dim=-1, largest=True, sorted=True, *, nan='greatest', lengths=None, device='auto', out=None, axis=..., "         \
+    "topk(x, k, dim=-1, largest=True, sorted=True, *, nan=None, lengths=None, device='auto', out=None, axis=..., "               \
     "offsets=None, by=None)\n--\n\n"                                                                                             \
     "The k largest elements along an axis, and where they are.\n\n"                                                              \
     "x: an array of 1 to 8 axes, of NumPy, torch or a library with DLPack, a buffer, a list, or a column or table of pandas,\n"  \
     "    polars, Arrow or xarray, which give NumPy results; floats, integers of 8 to 64 bits or times; any strides. It is read\n"\
     "    where it lies, and rows whose elements do not lie side by side by way of a block of at most some MiB.\n"                \
     "    Masked elements are omitted; if a row has fewer than k others, the rest of its values are masked, with index -1.\n"     \
-    "k: how many, at most the length of the axis. dim, or axis: the axis; None takes x as one row, in C order.\n"                \
+    "k: how many, at most the length of the axis. dim, or axis: the axis; None takes x as one row, in C order. A data frame\n"   \
+    "    needs it, unless it is grouped: 0 selects from each column, and 1 from each row.\n"                                     \
     "largest=False: the smallest. sorted=False: the same elements by ascending index.\n"                                         \
     "nan: where NaN ranks: 'greatest' (as torch), 'least', 'last' (after all numbers, as NumPy) or 'error'. On the CPU, 'omit'\n"\
-    "    leaves NaN, NaT and nulls out, as pandas does, and pads all short rows with index -1 and NaN, NaT, or 0 for integers.\n"\
+    "    leaves NaN, NaT and nulls out, and pads all short rows with index -1 and NaN, NaT, or 0 for integers. The default\n"    \
+    "    is 'last' for a table: a column or frame of pandas, polars, Arrow, DuckDB or Dask, or a DataArray. Else 'greatest'.\n"  \
     "lengths: how many elements of each row count: integers, of the shape of x without the axis. A row of fewer\n"               \
     "    than k ends in index -1 and value 0.\n"                                                                                 \
-    "offsets: selects from each group x[offsets[i]:offsets[i + 1]] of 1-D values. The results have shape (groups, k), are\n"     \
-    "    padded as with lengths, and indices count within the group. An Arrow list column is treated the same way.\n"            \
+    "offsets: selects from each group x[offsets[i]:offsets[i + 1]] of 1-D values. The results have shape (groups, k), and\n"     \
+    "    indices count within the group. An Arrow list column is treated the same way. Short groups, also those of by, are\n"    \
+    "    padded with index -1, and in NumPy results with NaN or NaT; integers and tensors with 0.\n"                             \
     "by: one key per element, in any order, or a list of such columns. Returns Grouped(keys, values, indices): the distinct\n"   \
     "    keys in order of first appearance (a tuple of arrays for a list), and results of shape (groups, k) whose indices are\n" \
     "    positions in x. For the rows of a table, or the axis dim of an array, (groups, k) takes the place of that axis.\n"      \
@@ -27,7 +30,6 @@
     "k in place of the axis.\n"                                                                                                  \
     "Equal values come lowest index first, the same on every device and for every number of threads.\n\n"                        \
     "ValueError and TypeError name the argument; Error: a NaN under nan='error', or a device that cannot run.\n"                 \
-    "Without nan, a table gives a DefaultsWarning if NaN ranks first. Without dim, any frame does.\n"                            \
     "Thread-safe; other Python threads run meanwhile.\n\n"                                                                       \
     ">>> import numpy, spiraltorch\n"                                                                                            \
     ">>> x = numpy.array([[3., 1., 4., 1.], [5., 9., 2., 6.]])\n"                                                                \
@@ -38,7 +40,7 @@
     "[[3.0, 1.0, 2.0, 1.0]]\n"
 
 #define ST_PY_DOC_TOP_K                                                                                                          \
-    "top_k(x, k, /, *, axis=-1, mode='largest', sorted=True, nan='greatest')\n--\n\n"                                            \
+    "top_k(x, k, /, *, axis=-1, mode='largest', sorted=True, nan=None)\n--\n\n"                                                  \
     "topk as the draft of the Array API standard spells it, which may still change: mode is 'largest' or 'smallest'.\n"          \
     "sorted and nan are those of topk.\n\n"                                                                                      \
     "Returns TopK(values, indices) as topk does, with its errors; axis=None takes x as one row.\n\n"                             \
@@ -47,16 +49,17 @@
     "[2, 0]\n"
 
 #define ST_PY_DOC_MIDK                                                                                                           \
-    "midk(x, k, dim=-1, sorted=True, *, nan='greatest', lengths=None, device='auto', out=None, axis=...)\n--\n\n"                \
+    "midk(x, k, dim=-1, sorted=True, *, nan=None, lengths=None, device='auto', out=None, axis=...)\n--\n\n"                      \
     "The k middle elements along an axis, ascending: those from rank (n - k) // 2 on. k=1 is the lower median.\n\n"              \
-    "n counts NaN, but not masked elements or those beyond lengths. The arguments are as in rank_window.\n\n"                    \
+    "n counts NaN, but not masked elements or those beyond lengths. The arguments are as in rank_window, except that a\n"        \
+    "table with missing values raises ValueError unless nan is given.\n\n"                                                       \
     "Returns TopK(values, indices), with k in place of the axis, and raises what topk raises.\n\n"                               \
     ">>> import array, spiraltorch\n"                                                                                            \
     ">>> spiraltorch.midk(array.array('i', [40, 10, 30, 20]), 2).values.tolist()\n"                                              \
     "[20, 30]\n"
 
 #define ST_PY_DOC_BOTTOMK                                                                                                        \
-    "bottomk(x, k, dim=-1, sorted=True, *, nan='greatest', lengths=None, device='auto', out=None, axis=..., "                    \
+    "bottomk(x, k, dim=-1, sorted=True, *, nan=None, lengths=None, device='auto', out=None, axis=..., "                          \
     "offsets=None, by=None)\n--\n\n"                                                                                             \
     "The k smallest elements along an axis, ascending. It is topk with largest=False, which documents the arguments.\n\n"        \
     "Returns TopK(values, indices), or Grouped with by, and raises what topk raises.\n\n"                                        \
@@ -71,25 +74,25 @@
     ">>> x = numpy.array([[5, 3, 8, 1, 9], [2, 2, 7, 0, 4]], dtype='int32')\n"
 
 #define ST_PY_DOC_TOPK2D                                                                                                         \
-    "topk2d(x, k, *, sorted=True, nan='greatest', lengths=None, device='auto', out=None)\n--\n\n"                                \
+    "topk2d(x, k, *, sorted=True, nan=None, lengths=None, device='auto', out=None)\n--\n\n"                                      \
     "The k largest elements of each row.\n\n" ST_PY_DOC_2D                                                                       \
     ">>> spiraltorch.topk2d(x, k=2).indices.tolist()\n"                                                                          \
     "[[4, 2], [2, 4]]\n"
 
 #define ST_PY_DOC_MIDK2D                                                                                                         \
-    "midk2d(x, k, *, sorted=True, nan='greatest', lengths=None, device='auto', out=None)\n--\n\n"                                \
+    "midk2d(x, k, *, sorted=True, nan=None, lengths=None, device='auto', out=None)\n--\n\n"                                      \
     "The k middle elements of each row, ascending: ranks (n - k) // 2 and on; k=1 is the lower median.\n\n" ST_PY_DOC_2D         \
     ">>> spiraltorch.midk2d(x, k=1).values.tolist()\n"                                                                           \
     "[[5], [2]]\n"
 
 #define ST_PY_DOC_BOTTOMK2D                                                                                                      \
-    "bottomk2d(x, k, *, sorted=True, nan='greatest', lengths=None, device='auto', out=None)\n--\n\n"                             \
+    "bottomk2d(x, k, *, sorted=True, nan=None, lengths=None, device='auto', out=None)\n--\n\n"                                   \
     "The k smallest elements of each row, ascending.\n\n" ST_PY_DOC_2D                                                           \
     ">>> spiraltorch.bottomk2d(x, k=2).values.tolist()\n"                                                                        \
     "[[1, 3], [0, 2]]\n"
 
 #define ST_PY_DOC_RANK_WINDOW                                                                                                    \
-    "rank_window(x, lo, hi, dim=-1, descending=False, sorted=True, *, nan='greatest', lengths=None, device='auto', "             \
+    "rank_window(x, lo, hi, dim=-1, descending=False, sorted=True, *, nan=None, lengths=None, device='auto', "                   \
     "out=None, axis=..., offsets=None, by=None)\n--\n\n"                                                                         \
     "The elements of ranks lo to hi, hi left out, along an axis, as a sort would place them.\n\n"                                \
     "lo, hi: 0 <= lo <= hi <= the length of the axis; descending=True counts ranks from the largest. All else as in topk,\n"     \
@@ -114,7 +117,7 @@
     "([5.0, 3.0, 2.0], [1, 2, 1], [2, 1])\n"
 
 #define ST_PY_DOC_STREAM_TOPK                                                                                                    \
-    "stream_topk(chunks, k, largest=True, sorted=True, *, nan='greatest')\n--\n\n"                                               \
+    "stream_topk(chunks, k, largest=True, sorted=True, *, nan=None)\n--\n\n"                                                     \
     "The k largest elements of a row that comes in chunks, in memory for k elements.\n\n"                                        \
     "chunks: an iterable of arrays with one axis and one dtype, of any lengths; each is let go before the next is\n"             \
     "    asked for, but the first. k: at most the elements of all chunks. All else as in topk.\n\n"                              \
@@ -126,13 +129,15 @@
     "[4999, 4998, 4997]\n"
 
 #define ST_PY_DOC_MERGE                                                                                                          \
-    "merge(parts, k, largest=True, sorted=True, nan='greatest', *, offsets=None)\n--\n\n"                                        \
+    "merge(parts, k, largest=None, sorted=True, nan=None, *, offsets=None)\n--\n\n"                                              \
     "The k largest elements of a whole, from selections of its parts; in any order, at once or one after the other.\n\n"         \
     "parts: pairs (values, indices) such as topk gives. They lie along the last axis, and may differ in its length. Index -1\n"  \
     "    is a missing place. At least one pair. Those on one GPU are merged there, and the result is sorted.\n"                 \
     "offsets: where each part begins in the whole, which is added to its indices; None: they are those of the whole.\n"          \
-    "k: how many; where the parts have fewer, the rest is index -1 and value 0, or with nan='omit', NaN or NaT.\n"               \
-    "largest, sorted, nan: as in topk, and as the parts were selected with.\n\n"                                                 \
+    "k: how many; where the parts have fewer, the rest is padded as a short group of topk is.\n"                                 \
+    "largest, sorted, nan: as in topk, and as the parts were selected with. The defaults are True and 'greatest'. If parts\n"    \
+    "    in host memory contradict one that is left out, ValueError names it: largest=False for the distances of nearest, and\n" \
+    "    nan='last' for the top-k of a table's column.\n\n"                                                                      \
     "Returns TopK(values, indices), of the first part's library and dtype: what topk of the whole gives, where each part has\n"  \
     "its k largest elements, or all of them. Raises what topk raises.\n\n"                                                       \
     ">>> import array, spiraltorch\n"                                                                                            \
@@ -142,12 +147,13 @@
     "[1, 1000]\n"
 
 #define ST_PY_DOC_QUANTILE                                                                                                       \
-    "quantile(x, q, dim=None, *, method='linear', keepdim=False, nan='propagate', device='auto', axis=..., keepdims=..., "       \
+    "quantile(x, q, dim=..., *, method='linear', keepdim=False, nan=None, device='auto', axis=..., keepdims=..., "               \
     "weights=None, lengths=None, offsets=None, by=None)\n"                                                                       \
     "--\n\n"                                                                                                                     \
     "Quantiles along an axis, by selection in place of a sort.\n\n"                                                              \
     "x: as in topk. q: a number in 0 to 1, or a sequence or an array of them. dim, or axis: the axis, or a tuple of axes;\n"     \
-    "    None, as in NumPy and torch, takes all elements. keepdim=True, or keepdims=True, leaves 1 in place of each.\n"          \
+    "    None takes all elements. So does the default, but a data frame of several columns needs dim, unless it is grouped.\n"   \
+    "    keepdim=True, or keepdims=True, leaves 1 in place of each axis.\n"                                                      \
     "    x may also be a list of equally shaped arrays, which counts as axis 0. Masked elements are omitted.\n"                  \
     "lengths: as in topk, the number of leading elements to use in each row. An empty row gives NaN.\n"                          \
     "offsets, by: groups, as in topk. In the result, they take the place of the axis that is ranked. With by, returns\n"         \
@@ -157,6 +163,7 @@
     "method: NumPy's names: linear, lower, higher, midpoint, nearest, inverted_cdf, averaged_inverted_cdf,\n"                    \
     "    closest_observation, interpolated_inverted_cdf, hazen, weibull, median_unbiased, normal_unbiased.\n"                    \
     "nan: a row with NaN gives NaN ('propagate'), is ranked without them ('omit'), or is an 'error'.\n"                          \
+    "    The default is 'omit' for a table (see topk), and otherwise 'propagate'.\n"                                             \
     "    An axis without elements gives NaN or NaT with 'omit', if the result can hold it, and otherwise ValueError.\n\n"        \
     "Returns an array of x's library, with an axis for q before the others where q is a sequence: of x's dtype, or\n"            \
     "float64 where x has integers and the method can lie between two; rounded once, from double precision. Half-way\n"          \
@@ -194,12 +201,12 @@
     "[nan, nan, 6.0, 7.0, 7.0]\n"
 
 #define ST_PY_DOC_STREAM_QUANTILE                                                                                                \
-    "stream_quantile(chunks, q, *, method='linear', nan='propagate')\n"                                                          \
+    "stream_quantile(chunks, q, *, method='linear', nan=None)\n"                                                                 \
     "--\n\n"                                                                                                                     \
     "Quantiles of all elements of some chunks, in memory for a few MiB of them.\n\n"                                             \
     "chunks: arrays of one dtype, each of any shape: a list or another iterable that can be iterated several times, an\n"        \
     "    array itself, such as a memmap, or a function that opens the chunks anew for each time. A generator cannot.\n"          \
-    "q, method, nan: as in quantile.\n\n"                                                                                        \
+    "q, method, nan: as in quantile. The first chunk decides the default of nan. A data frame must have one column.\n\n"         \
     "Returns what quantile gives for all elements in one array, of the first chunk's library. Raises what topk raises;\n"        \
     "Error where a later pass meets other elements. QuantileSketch needs one pass alone, and is not exact.\n\n"                  \
     ">>> import numpy, spiraltorch\n"                                                                                            \
@@ -209,7 +216,7 @@
     "[2499.5, 4949.01]\n"
 
 #define ST_PY_DOC_TRIMMED_MEAN                                                                                                   \
-    "trimmed_mean(x, proportiontocut, dim=None, *, keepdim=False, nan='propagate', device='auto', axis=..., keepdims=...,\n"     \
+    "trimmed_mean(x, proportiontocut, dim=..., *, keepdim=False, nan=None, device='auto', axis=..., keepdims=...,\n"             \
     "             by=None)\n"                                                                                                    \
     "--\n\n"                                                                                                                     \
     "The mean along an axis without a share of the smallest and of the largest elements.\n\n"                                    \

@@ -143,8 +143,8 @@ def test_one_changed_element_is_noticed(dtype):
     x = np.arange(2000).astype(dtype)
     for second in (np.append(x, x[:1]), x[1:], np.append(x[1:], x[-1:])):
         with pytest.raises(st.Error, match="second pass"):
-            st.dask.median(read_twice(x, second)).compute(scheduler="sync")
-    assert st.dask.median(read_twice(x, x[::-1])).compute(scheduler="sync") == x[999]
+            st.dask.median(read_twice(x, second), method="lower").compute(scheduler="sync")
+    assert st.dask.median(read_twice(x, x[::-1]), method="lower").compute(scheduler="sync") == x[999]
 
 
 @pytest.mark.parametrize("first, second", [

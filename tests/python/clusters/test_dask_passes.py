@@ -85,7 +85,7 @@ def readings(x, is_grouped=False):
     if is_grouped:
         assert found.tolist() == whole.groupby("host").ms.quantile(0.5, interpolation="lower").tolist()
     else:
-        assert same_bits(found, st.median(np.asarray(whole.ms if values is not x else whole)))
+        assert same_bits(found, st.median(np.asarray(whole.ms if values is not x else whole), method="lower"))
     return counts
 
 

@@ -60,7 +60,7 @@ def test_groups_of_a_table_that_was_shuffled_or_persisted(client, tmp_path):
 
     def lazy(change):
         frame = change(frames.read_csv(tmp_path / "*.csv"))
-        return st.dask.median(frame.v, by=frame.k), st.dask.nlargest(frame, 1, "v", by="k")
+        return st.dask.median(frame.v, by=frame.k, method="lower"), st.dask.nlargest(frame, 1, "v", by="k")
 
     for change in (lambda frame: frame, lambda frame: frame.shuffle("k"), lambda frame: frame.persist()):
         medians, rows = lazy(change)

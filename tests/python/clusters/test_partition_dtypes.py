@@ -12,8 +12,6 @@ import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402
 from chunkings import same_bits  # noqa: E402
 
-from spiraltorch import dask_groups  # noqa: E402
-
 NAN, LARGE = np.nan, 2**53 + 1
 # The declared dtype, and the dtype and the elements of each partition.
 COLUMNS = {
@@ -79,7 +77,8 @@ def test_rows_of_a_table(name):
 def test_arrays_from_a_table():
     frame = table_of(*COLUMNS["nulls in the last"])[["x", "ones"]]
     x, whole = frame.to_dask_array(lengths=True), frame.compute()
-    assert same_bits(dask.compute(st.dask.topk(x, 1, 1), st.dask.median(x, 1)), (st.topk(whole, 1, 1), st.median(whole, 1)))
+    assert same_bits(dask.compute(st.dask.topk(x, 1, 1), st.dask.median(x, 1)),
+                     (st.topk(whole, 1, 1, nan="greatest"), st.median(whole, 1, nan="propagate")))
     xr = pytest.importorskip("xarray", reason="xarray is not installed (Debian: python3-xarray)")
     assert st.xarray.median(xr.DataArray(x), "dim_0").values.tolist() == whole.median().tolist() == [25, 1]
 
@@ -131,10 +130,9 @@ def test_partitions_are_read_as_in_memory():
     frame = dd.from_pandas(whole, npartitions=2)
     for columns in ("b", ["a", "b"]):
         assert same_bits(st.dask.quantile(frame[columns], 0.3, 0, nan="omit").compute(), st.quantile(whole[columns], 0.3, 0, nan="omit"))
-    assert dask_groups.plain_series(frame.a).compute().equals(whole.a.astype("f8"))
     for columns in ("c", ["a", "c"]):
         with pytest.raises(TypeError, match="^x: is an ordered categorical"):
-            st.dask.median(frame[columns])
+            st.dask.median(frame[columns], None)
 
 
 def test_parquet_and_joins(tmp_path):

@@ -9,7 +9,6 @@ import pytest
 from doc_examples import page_examples, run_examples
 
 import spiraltorch as st
-from spiraltorch._inputs.table_defaults import DefaultsWarning
 
 dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
 pandas = pytest.importorskip("pandas", reason="pandas is not installed (Debian: python3-pandas)")
@@ -63,10 +62,10 @@ def test_groups_of_other_dtypes():
 def test_values_that_were_filtered_without_their_keys():
     table = pandas.DataFrame({"k": list("abababab"), "v": np.array([1, 10, 2, 20, 3, 30, 4, 40]) + 2**60})
     frame, twice = (dd.from_pandas(each, npartitions=2) for each in (table, table.set_axis([0, 0, 1, 1, 2, 2, 3, 3])))
-    assert st.dask.median(frame.v[frame.v > 2**60 + 2], by=frame.k).compute().to_dict() == {"a": 2**60 + 3, "b": 2**60 + 20}
-    assert st.dask.median(twice.v, by=twice.k).compute().to_dict() == {"a": 2**60 + 2, "b": 2**60 + 20}
+    assert st.dask.median(frame.v[frame.v > 2**60 + 2], by=frame.k, method="lower").compute().to_dict() == {"a": 2**60 + 3, "b": 2**60 + 20}
+    assert st.dask.median(twice.v, by=twice.k, method="lower").compute().to_dict() == {"a": 2**60 + 2, "b": 2**60 + 20}
     with pytest.raises(ValueError, match="by: has different rows than x"):
-        st.dask.median(twice.v[twice.v > 2**60 + 2], by=twice.k).compute()
+        st.dask.median(twice.v[twice.v > 2**60 + 2], by=twice.k, method="lower").compute()
 
 
 def test_rows_stay_where_they_are_and_are_read_twice(monkeypatch):
@@ -117,28 +116,6 @@ def test_the_plain_functions_warn_that_they_load_everything():
         with pytest.warns(UserWarning, match="spiraltorch.dask") as caught:
             assert call(da.arange(5, chunks=2)) == 2
         assert len(caught) == 1
-
-
-def test_the_median_warns_of_defaults_that_were_left_out():
-    frame = dd.from_pandas(requests(20)[["port", "ms"]], npartitions=2)
-    for call, keywords in [(lambda: st.dask.median(frame.ms), "method='linear'"), (lambda: st.dask.median(da.ones(4)), "method='linear'"),
-                           (lambda: st.dask.median(frame, by="port"), "method='linear'"),
-                           (lambda: st.dask.median(frame), "method='linear', dim=0"),
-                           (lambda: st.dask.median(frame, method="lower"), "dim=0")]:
-        with dask.config.set(scheduler=pytest.fail), pytest.warns(DefaultsWarning, match=f"library, pass {keywords}\\.") as caught:
-            call()
-        assert [each.filename for each in caught if each.category is DefaultsWarning] == [__file__]
-
-
-@pytest.mark.filterwarnings("error::spiraltorch._inputs.table_defaults.DefaultsWarning")
-def test_explicit_values_and_the_other_functions_do_not_warn(heat):
-    table = requests(60)[["port", "ms"]]
-    frame, chunked = dd.from_pandas(table, npartitions=2), heat.chunk({"time": 7})
-    pooled, columns, *_ = dask.compute(
-        st.dask.median(frame, None, method="lower", nan="omit"), st.dask.median(frame, axis=0, method="linear", nan="omit"),
-        st.dask.median(frame, by="port", method="lower"), st.dask.quantile(frame, 0.5), st.dask.topk(frame, 1),
-        st.dask.nlargest(frame, 1, "ms", "port"), st.xarray.median(chunked), st.xarray.median(heat), st.xarray.topk(chunked, 1, "time"))
-    assert pooled == st.median(table.to_numpy(), nan="omit") and np.allclose(columns, table.median())
 
 
 @pytest.fixture

@@ -56,7 +56,8 @@ def test_only_the_cpu_shares_its_buffers():
 
 @pytest.mark.parametrize(("x", "ours", "theirs"), [
     (X, lambda x: st.topk(x, 3).values, lambda x: jax.lax.top_k(x, 3)[0]),
-    (X, lambda x: st.median(x, 0), lambda x: jnp.sort(x, 0)[1]),
+    (X, lambda x: st.median(x, 0, method="lower"), lambda x: jnp.sort(x, 0)[1]),
+    (X, lambda x: st.median(x, 0), lambda x: jnp.median(x, 0)),
     (WITH_NAN, lambda x: st.quantile(x, [0.3, 1], 1, nan="omit"), lambda x: jnp.nanquantile(x, jnp.array([0.3, 1]), 1))])
 def test_derivatives(x, ours, theirs):
     def derivatives(function):

@@ -72,7 +72,7 @@ if os.environ.get("XLA_FLAGS") == FLAG:
         assert_sharded(st.rolling_median(x, 3), x, "a", "b")
 
     @pytest.mark.parametrize(("ours", "theirs"), [(lambda x: st.topk(x, 3).values, lambda x: jax.lax.top_k(x, 3)[0]),
-                                                  (lambda x: st.median(x, -1), lambda x: jax.numpy.sort(x)[..., 5])])
+                                                  (lambda x: st.median(x, -1), lambda x: jax.numpy.median(x, -1))])
     def test_gradients_gather_nothing(ours, theirs):
         def gradient(function):
             return jax.grad(lambda x: (function(x) ** 2).sum())

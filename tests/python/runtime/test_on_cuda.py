@@ -191,6 +191,8 @@ def test_the_window_of_every_method_has_its_neighbors_whatever_the_nans(driver, 
 
 def test_quantiles_run_on_the_current_stream_and_do_not_wait(driver, cupy):
     x = numpy.random.default_rng(7).standard_normal((4, 8)).astype("f4")
+    st.median(cupy.asarray(x), 1)  # the first call loads the kernels
+    driver.call("cuStreamSynchronize", cupy.stream)
     medians = st.median(cupy.asarray(x), 1)
     assert not medians.get().any()
     driver.call("cuStreamSynchronize", cupy.stream)
@@ -219,8 +221,9 @@ def test_bands_along_any_axis(driver, monkeypatch, max_run):
 
 def test_a_band_follows_the_current_stream(driver, cupy):
     x = numpy.random.default_rng(7).standard_normal((4, 8)).astype("f4")
-    medians = st.median(cupy.asarray(x), 1)  # not computed yet
-    for found, expected in zip(st.band_compact(medians, -9, -0.01), st.band_compact(st.median(x, 1), -9, -0.01), strict=True):
+    medians = st.median(cupy.asarray(x), 1, method="lower")  # not computed yet
+    on_host = st.median(x, 1, method="lower")
+    for found, expected in zip(st.band_compact(medians, -9, -0.01), st.band_compact(on_host, -9, -0.01), strict=True):
         assert type(found) is type(medians) and found.get().size > 0
         numpy.testing.assert_array_equal(found.get(), expected)
 
@@ -528,7 +531,8 @@ def test_merging_parts_that_lie_apart(driver, largest):
     parts = [st.topk(x[..., a:b], min(5, b - a), largest=largest, sorted=False) for a, b in itertools.pairwise(edges)]
     there = [(There(driver, values), There(driver, indices.astype("i4" if i % 2 else "i8"))) for i, (values, indices) in enumerate(parts)]
     for k in (5, 0, 20):
-        check(driver, st.merge(there, k, largest, offsets=edges[:-1]), st.merge(parts, k, largest, offsets=edges[:-1]))
+        values, indices = st.merge(parts, k, largest, offsets=edges[:-1])
+        check(driver, st.merge(there, k, largest, offsets=edges[:-1]), (numpy.where(indices < 0, 0, values), indices))  # a GPU pads with 0
     cut = [tuple(each[..., :3] for each in st.topk(x[..., :9].copy(), 5))] * 2  # as from an all-gather of narrower parts
     check(driver, st.merge([[There(driver, each) for each in pair] for pair in cut], 4, offsets=[0, 9]), st.merge(cut, 4, offsets=[0, 9]))
     check(driver, st.merge(there[:1], 2, largest), st.merge(parts[:1], 2, largest))

@@ -60,23 +60,23 @@ def test_columns_give_the_results_of_their_numpy_conversion(dtype, has_nulls):
         assert_same(st.rank_window(source, 5, 9), st.rank_window(x, 5, 9))
         assert_same(st.band_compact(source, 3, 9), st.band_compact(x, 3, 9))
         for nan in ("omit", "propagate"):
-            assert_same([st.quantile(source, [0.3, 1], nan=nan), st.median(source, nan=nan)],
-                        [st.quantile(x, [0.3, 1], nan=nan), st.median(x, nan=nan)])
-            assert_same(st.median(source, by=keys, nan=nan), st.median(x, by=keys, nan=nan))
+            assert_same([st.quantile(source, [0.3, 1], nan=nan), st.median(source, nan=nan, method="lower")],
+                        [st.quantile(x, [0.3, 1], nan=nan), st.median(x, nan=nan, method="lower")])
+            assert_same(st.median(source, by=keys, nan=nan, method="lower"), st.median(x, by=keys, nan=nan, method="lower"))
             assert_same([st.quantile(source, 0.3, offsets=offsets, nan=nan)], [st.quantile(x, 0.3, offsets=offsets, nan=nan)])
 
 
 def test_large_integers_with_nulls_stay_exact():
     column = pa.chunked_array([[LARGE + 1, None], [LARGE + 3, LARGE + 2, 2**63 - 1, -2**63]])
-    found = st.topk(column, 3)
+    found = st.topk(column, 3, nan="greatest")
     assert found.values.tolist() == [None, 2**63 - 1, LARGE + 3] and found.indices.tolist() == [1, 4, 2]
     assert st.topk(column, 6, nan="last").indices.tolist() == [4, 2, 3, 0, 5, 1]
-    assert st.median(column, nan="omit") == LARGE + 2 and np.isnan(st.median(column))
-    assert st.median(column, by=[0, 0, 1, 1, 1, 2]).values.tolist() == [None, LARGE + 3, -2**63]
+    assert st.median(column, nan="omit", method="lower") == LARGE + 2 and np.isnan(st.median(column, method="lower", nan="propagate"))
+    assert st.median(column, by=[0, 0, 1, 1, 1, 2], method="lower", nan="propagate").values.tolist() == [None, LARGE + 3, -2**63]
     with pytest.raises(st.Error, match="column 1 is NaN"):
         st.topk(column, 1, nan="error")
     with pytest.raises(ValueError, match="k: 7 is not in 0 to 6"):
-        st.topk(column, 7)
+        st.topk(column, 7, nan="greatest")
     with pytest.raises(ValueError, match="drop or fill the nulls"):
         st.band_compact(Stream(column), 0, 1)
 
@@ -139,10 +139,10 @@ def test_lists_are_segments(kind, has_nulls):
     lists = with_nulls([with_nulls(items, random) for items in lists] if has_nulls else lists, random)
     x, offsets = np.array([item for items in lists for item in items or []], "f8"), np.cumsum([0, *(len(items or []) for items in lists)])
     for column in (chunked(lists, kind(pa.float64()), random), pa.array(lists, kind(pa.float64()))):
-        assert_same(st.topk(column, 3), st.topk(x, 3, offsets=offsets))
+        assert_same(st.topk(column, 3, nan="greatest"), st.topk(x, 3, offsets=offsets, nan="greatest"))
         assert_same([st.quantile(column, [0.5, 1], nan="omit")], [st.quantile(x, [0.5, 1], nan="omit", offsets=offsets)])
     with pytest.raises(ValueError, match="dim: cannot be combined with a list column"):
-        st.topk(column, 1, dim=0)
+        st.topk(column, 1, dim=0, nan="greatest")
 
 
 def test_the_elements_under_a_null_list_are_skipped():
@@ -152,12 +152,12 @@ def test_the_elements_under_a_null_list_are_skipped():
 
 def test_tables_and_fixed_size_lists_are_matrices():
     table = pa.table({"a": [1, 5], "b": [3, 2]})
-    assert st.topk(table, 1).values.tolist() == [[3], [5]]
+    assert st.topk(table, 1, dim=-1).values.tolist() == [[3], [5]]
     assert st.topk(pa.array([[0, 0], [1, 3], [5, 2]], pa.list_(pa.int8(), 2))[1:], 1, dim=0).values.tolist() == [[5, 3]]
-    assert st.topk(Stream(table.select(["a"])), 1).values.tolist() == [5]
-    assert st.topk(Stream(table), 1).values.tolist() == [[3], [5]]
+    assert st.topk(Stream(table.select(["a"])), 1, dim=-1).values.tolist() == [5]
+    assert st.topk(Stream(table), 1, dim=-1).values.tolist() == [[3], [5]]
     with pytest.raises(TypeError, match="x: has strings"):
-        st.topk(pa.array(["a"]), 1, by=[0])
+        st.topk(pa.array(["a"]), 1, by=[0], dim=-1)
 
 
 def test_deeply_nested_lists():
@@ -229,7 +229,8 @@ def test_duckdb():
     rows = duckdb.connect().sql("select i, 'key ' || i % 2 as key, [i, 7 - i] as pair from range(6) t(i)")
     found = st.topk(rows.select("i"), 2, by=rows.select("key"))
     assert found.keys.tolist() == ["key 0", "key 1"] and found.values.tolist() == [[4, 2], [5, 3]]
-    assert st.median(rows.select("i")) == 2 and st.topk(rows.select("pair"), 1).values.ravel().tolist() == [7, 6, 5, 4, 4, 5]
+    assert st.median(rows.select("i"), method="lower") == 2
+    assert st.topk(rows.select("pair"), 1).values.ravel().tolist() == [7, 6, 5, 4, 4, 5]
     assert st.topk(rows.filter("i < 0").select("i"), 1, by=rows.filter("i < 0").select("key")).values.shape == (0, 1)
 
 
@@ -261,7 +262,7 @@ HOLDERS = {
 
 @pytest.mark.parametrize("holder", HOLDERS)
 def test_an_ordered_dictionary_must_have_the_order_of_its_values(holder):
-    for call in (lambda x: st.topk(x, 1).values, lambda x: st.quantile(x, 1.0)):
+    for call in (lambda x: st.topk(x, 1, dim=-1).values, lambda x: st.quantile(x, 1.0, None)):
         assert np.max(call(HOLDERS[holder](ordered([10, 20, 30])))) == 30
         with pytest.raises(TypeError, match="^x: is an ordered .* whose order is not that of its values"):
             call(HOLDERS[holder](ordered([30, 10, 20])))
@@ -283,6 +284,6 @@ def test_the_order_of_a_dictionary_matters_only_for_ranks():
 def test_a_polars_enum_is_a_key_but_is_not_ranked():
     pl = pytest.importorskip("polars", reason="polars is not installed")
     sizes = pl.Series(["3", "1", "3"], dtype=pl.Enum(["3", "1"]))
-    assert st.median([5, 6, 7], by=sizes).values.tolist() == [5, 6]
+    assert st.median([5, 6, 7], by=sizes, method="lower").values.tolist() == [5, 6]
     with pytest.raises(TypeError, match="^x: has strings"):
         st.topk(sizes, 1)

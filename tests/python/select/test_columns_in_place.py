@@ -89,7 +89,8 @@ def test_other_options_still_apply() -> None:
     x, out = long_column(), (np.empty(2), np.empty(2, "i8"))
     joined = np.random.default_rng(0).permutation(LONG).astype("f8")
     joined[joined == 0] = np.nan
-    for call in [partial(st.topk, k=2, out=out), partial(st.topk, k=2, lengths=np.array(5)), partial(st.midk, k=3), partial(st.topk2d, k=1),
+    for call in [partial(st.topk, k=2, out=out, nan="greatest"), partial(st.topk, k=2, lengths=np.array(5)),
+                 partial(st.midk, k=3, nan="greatest"), partial(st.topk2d, k=1),
                  partial(st.rank_window, lo=5, hi=9), partial(st.topk, k=1, dim=1), partial(st.topk, k=LONG + 1), partial(st.median, dim=1),
                  partial(st.topk, k=1, device="nowhere"), partial(st.median, device="nowhere"), partial(st.topk, k=1, nan="omit"),
                  partial(st.quantile, q=0.5, weights=np.arange(LONG), nan="omit")]:
@@ -107,7 +108,7 @@ def test_selected_integers_are_never_rounded(kind: type, dtype: str, offset: int
     assert st.quantile(x, [int(is_top)], method="lower", nan="omit").tolist() == [extreme]
     best = st.topk(x, 2, largest=is_top, nan="greatest" if is_top else "least").values
     assert (best.dtype, best.tolist()) == (dtype, [None, extreme])
-    assert np.isnan(st.median(x))
+    assert np.isnan(st.median(x, method="lower", nan="propagate"))
     if offset < 2**53:  # the other end fits
         assert st.topk(x, 1, largest=not is_top, nan="last").values.dtype == "f8"
 
@@ -115,8 +116,8 @@ def test_selected_integers_are_never_rounded(kind: type, dtype: str, offset: int
 def test_small_integers_of_polars_give_float32() -> None:
     pl = pytest.importorskip("polars")
     x = pl.Series([3, None, 9], dtype=pl.Int16)
-    assert outcome(lambda: st.topk(x, 2)) == outcome(lambda: st.topk(np.array([3, np.nan, 9], "f4"), 2))
-    assert st.median(x, nan="omit").dtype == st.topk(x.cast(pl.Int32), 2).values.dtype == "f8"
+    assert outcome(lambda: st.topk(x, 2, nan="greatest")) == outcome(lambda: st.topk(np.array([3, np.nan, 9], "f4"), 2, nan="greatest"))
+    assert st.median(x, nan="omit").dtype == st.topk(x.cast(pl.Int32), 2, nan="greatest").values.dtype == "f8"
 
 
 @pytest.mark.parametrize("dtypes", ["f4 f4", "f2 f2", "i4 i4 i4", "i2 i8", "u1 f8 f4", "i8 f4 f2", "u2 i1", "i2 f4"])

@@ -20,7 +20,7 @@ CALLS = {
     "keys and weights": (lambda x, w: st.median(x, by=KEYS, weights=w).values, column([9.0, 1, 1, 9]), [1, 4]),
     "listed keys and weights": (lambda x, w: st.quantile(x, 0.5, by=[np.zeros(4), KEYS], weights=w).values, column([9.0, 1, 1, 9]), [1, 4]),
     "table of keys": (lambda x, w: st.median(x, by=KEYS.to_frame(), weights=w).values, column([9.0, 1, 1, 9]), [1, 4]),
-    "two keys": (lambda x, k: st.median(x, by=[KEYS, k]).values, KEYS, [1, 3]),
+    "two keys": (lambda x, k: st.median(x, by=[KEYS, k], method="lower").values, KEYS, [1, 3]),
     "times and keys": (lambda x, k: st.rolling_median(x, 2, times=column([0, 1, 2, 3]), by=k), KEYS, [1, 1.5, 3, 3.5]),
     "times and listed keys": (lambda x, k: st.rolling_median(x, 2, times=column([0, 1, 2, 3]), by=[np.zeros(4), k]), KEYS,
                               [1, 1.5, 3, 3.5]),
@@ -53,11 +53,12 @@ def test_the_filters_of_an_index_are_compared_with_each_other(container):
         index.search(container(MATRIX), 1, search, leave_out.loc[list("badc")])
 
 
-def test_unrelated_weights_warn_once():
+def test_unrelated_labels_are_an_error():
     for x, partner in (VALUES, "by"), (column(VALUES), "x"):
-        with pytest.warns(UserWarning, match=f"weights: shares no label with {partner}") as caught:
-            assert st.median(x, by=KEYS, weights=pd.Series([9.0, 1, 1, 9])).values.tolist() == [1, 4]
-        assert len(caught) == 1
+        with pytest.raises(ValueError, match=f"weights: has other labels than {partner}"):
+            st.median(x, by=KEYS, weights=pd.Series([9.0, 1, 1, 9]))
+    with pytest.raises(ValueError, match=r"window\[1\]: has other labels than window\[0\]"):
+        st.rolling_median(VALUES, (column([0, 0, 0, 0]), pd.Series([1, 2, 3, 4])))
 
 
 def test_dimensions_of_xarray():

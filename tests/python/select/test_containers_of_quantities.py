@@ -120,11 +120,12 @@ def test_the_advice_fills_the_masked_elements(make, is_listed):
 @each_of(ALL_QUANTITIES)
 def test_units_are_not_mixed(make):
     meters, kilometers = make([500, 600], "m"), make([1, 2], "km")
-    assert st.median([meters, make([700, 800], "m"), meters], 0).tolist() == [500, 600] and st.median(kilometers) == 1
-    assert st.median([meters, np.array([500.0, 600])], 0).tolist() == [500, 600]
+    assert st.median([meters, make([700, 800], "m"), meters], 0, method="lower").tolist() == [500, 600]
+    assert st.median(kilometers, method="lower") == 1
+    assert st.median([meters, np.array([500.0, 600])], 0, method="lower").tolist() == [500, 600]
     sketch = st.QuantileSketch()
     sketch.add(meters)
-    for call in (lambda: st.median([meters, kilometers], 0), lambda: st.stream_quantile([meters, kilometers], 0.5),
+    for call in (lambda: st.median([meters, kilometers], 0, method="lower"), lambda: st.stream_quantile([meters, kilometers], 0.5),
                  lambda: st.stream_topk([meters, kilometers], 1), lambda: sketch.add(kilometers),
                  lambda: st.merge([(meters, np.arange(2)), (kilometers, np.arange(2))], 1)):
         with pytest.raises(ValueError, match=r"unit (km|kilometer), but .* has (m|meter); convert"):
@@ -253,7 +254,7 @@ def test_a_table_whose_items_are_columns(rows):
     table = library("pyarrow").table({"a": [1.0, 2, 3][:rows], "b": [10, 20, 30][:rows]})
     x = Items(table, table.shape)  # as the table of a Hugging Face dataset
     x.num_columns = 2
-    assert st.quantile(x, 1.0, 0).tolist() == [rows, 10 * rows] and st.median(x) == rows
+    assert st.quantile(x, 1.0, 0).tolist() == [rows, 10 * rows] and st.median(x, method="lower") == rows
     assert st.quantile(x, 1.0, 1).tolist() == [10, 20, 30][:rows]
 
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Every cell of the guide's table of defaults, measured by calling the functions."""
 import functools
-import inspect
 import re
 
 import pytest
@@ -78,9 +77,13 @@ def test_nan(name):
 
 @pytest.mark.parametrize("name", ROWS)
 def test_the_axis(name):
-    parameters = inspect.signature(st.QuantileSketch.add if name == "QuantileSketch" else function_of(name)).parameters
-    found = [f"`{each}={parameters[each].default}`" for each in ("dim", "axes", "axis") if each in parameters]
-    assert [*found, "none"][0] == ROWS[name][2]
+    cells = np.array([[5.0, 1, 9], [2, 30, 4], [70, 8, 3]])
+    if ROWS[name][2] == "the last":
+        expected = result(name, cells[-1]) if name.startswith("rolling") else [result(name, row) for row in cells]
+        np.testing.assert_array_equal(result(name, cells)[-1] if name.startswith("rolling") else result(name, cells), expected)
+    else:
+        assert ROWS[name][2] == "all"
+        np.testing.assert_array_equal(result(name, cells).ravel()[-1], 5 if "filter" in name else result(name, cells.ravel()))
 
 
 @pytest.mark.parametrize("package", ["pandas", "polars"])
@@ -89,11 +92,10 @@ def test_a_table(name, package):
     cells = np.array([[5.0, 1, 9], [2, 30, 4], [70, 8, 3]])
     table, rule = pytest.importorskip(package).DataFrame(dict(zip("abc", cells.T, strict=True))), ROWS[name][3]
     if rule == "an error":
-        with pytest.raises(ValueError, match="dim: is required for a data frame"):
+        with pytest.raises(ValueError, match="data frame"):
             result(name, table)
     else:
-        expected = {"all cells": lambda: result(name, cells.ravel()), "each row": lambda: [result(name, row) for row in cells],
-                    "an image": lambda: np.full(3, np.median(cells))}[rule]()
+        expected = {"all cells": lambda: result(name, cells.ravel()), "an image": lambda: np.full(3, np.median(cells))}[rule]()
         np.testing.assert_array_equal(result(name, table), expected)
 
 

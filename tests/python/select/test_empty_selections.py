@@ -63,7 +63,7 @@ def test_masked_arrays_give_masked_results(statistic, dtype):
 def test_integer_results_cannot_be_missing():
     for options in {}, {"weights": np.zeros(0)}, {"weights": []}, {"lengths": [0], "dim": 0}:
         with pytest.raises(ValueError, match="no elements"):
-            st.median(np.zeros(0, "i4"), nan="omit", **options)
+            st.median(np.zeros(0, "i4"), nan="omit", **options, method="lower")
 
 
 @pytest.mark.parametrize("dtype", ["f4", "M8[s]"])
@@ -102,7 +102,7 @@ def test_dask():
     da = pytest.importorskip("dask.array")
     x = da.arange(6.0, chunks=2)
     for empty in x[:0], x[x > 100]:
-        assert np.isnan(st.dask.median(empty, nan="omit").compute())
+        assert np.isnan(st.dask.median(empty, nan="omit", method="lower").compute())
         with pytest.raises(ValueError, match="no elements"):
-            st.dask.median(empty.astype("i4"), nan="omit").compute()
+            st.dask.median(empty.astype("i4"), nan="omit", method="lower").compute()
     assert np.isnan(st.dask.quantile(da.zeros((0, 3), chunks=2), [0.1, 0.9], 0, nan="omit").compute()).tolist() == [[True] * 3] * 2

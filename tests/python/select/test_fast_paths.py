@@ -67,7 +67,7 @@ def best_where_sampled(length: int, count: int) -> np.ndarray:
 class ArrowColumn(Stream):
     """C reads the columns of only those libraries that are known to keep them in memory."""
 
-    __module__ = "nanoarrow"
+    __module__, n_children = "nanoarrow", 0
 
     def __len__(self) -> int:
         return self.chunks

@@ -14,12 +14,12 @@ from spiraltorch._inputs import polars_inputs
 pd = pytest.importorskip("pandas")
 
 DTYPES = ["f8", "f4", "f2", "i8", "i4", "i2", "i1", "u8", "u4", "u2", "u1"]
-CALLS = {"median": lambda x, by: st.median(x, 0, by=by, nan="omit"),
+CALLS = {"median": lambda x, by: st.median(x, 0, by=by, nan="omit", method="lower"),
          "quantiles": lambda x, by: st.quantile(x, [0.9, 0.5], 0, by=by, nan="omit"),
-         "topk": lambda x, by: st.topk(x, 2, 0, by=by),
-         "iqr": lambda x, by: st.iqr(x, 0, by=by),
-         "mad": lambda x, by: st.mad(x, 0, by=by, scale=3),
-         "trimmed_mean": lambda x, by: st.trimmed_mean(x, 0.2, 0, by=by)}
+         "topk": lambda x, by: st.topk(x, 2, 0, by=by, nan="greatest"),
+         "iqr": lambda x, by: st.iqr(x, 0, by=by, nan="propagate"),
+         "mad": lambda x, by: st.mad(x, 0, by=by, scale=3, nan="propagate"),
+         "trimmed_mean": lambda x, by: st.trimmed_mean(x, 0.2, 0, by=by, nan="propagate")}
 
 
 def python_calls(call):
@@ -71,7 +71,7 @@ def test_a_frame_is_joined_as_numpy_promotes_its_columns():
         assert found.dtype == np.result_type(*dtypes) and found.tolist() == np.stack(columns, 1)[::-1].tolist()
     frame = pd.DataFrame({"a": pd.array([1, None], "Float32"), "b": np.array([4, 3], "i2"), "c": pd.array([None, 2], "Int8"), "d": 0.5})
     for names, row, dtype in ("ab", [np.nan, 3], "f4"), ("ad", [np.nan, 0.5], "f8"), ("bc", [3, np.nan], "f8"):
-        found = st.median(frame[list(names)], 0)
+        found = st.median(frame[list(names)], 0, method="lower", nan="propagate")
         assert found.dtype == dtype and np.array_equal(found, row, equal_nan=True)
 
 
@@ -192,10 +192,10 @@ def test_wide_frames_of_few_blocks_are_joined_exactly(columns):
 
 def test_long_columns_are_not_joined():
     frame = pd.DataFrame({"a": np.arange(100_000.0), "b": np.arange(100_000)})
-    st.median(frame, 0)
+    st.median(frame, 0, method="lower")
     tracemalloc.start()
     try:
-        assert st.median(frame, 0).tolist() == [49_999] * 2
+        assert st.median(frame, 0, method="lower").tolist() == [49_999] * 2
         assert tracemalloc.get_traced_memory()[1] < 100_000
     finally:
         tracemalloc.stop()

@@ -8,9 +8,9 @@ import spiraltorch as st
 KEYS = np.array(list("babcaab"))
 CALLS = {"topk": lambda x, **options: st.topk(x, 2, nan="last", **options),
          "window": lambda x, **options: st.rank_window(x, 1, 4, **options),
-         "median": lambda x, **options: st.median(x, nan="omit", **options),
-         "quantiles": lambda x, **options: st.quantile(x, [0.25, 1], **options),
-         "elements": lambda x, **options: st.quantile(x, [0.9, 0], method="higher", **options)}
+         "median": lambda x, **options: st.median(x, method="lower", nan="omit", **options),
+         "quantiles": lambda x, **options: st.quantile(x, [0.25, 1], nan="propagate", **options),
+         "elements": lambda x, **options: st.quantile(x, [0.9, 0], method="higher", nan="propagate", **options)}
 
 
 def assert_same(found, expected):
@@ -122,20 +122,21 @@ def test_a_data_frame_matches_pandas():
     frame = pd.DataFrame(np.random.default_rng(3).normal(size=(7, 3)), list("tuvwxyz"), list("abc"))
     by = pd.Series(KEYS, frame.index)
     np.testing.assert_allclose(st.median(frame, by=by, method="linear").values, frame.groupby(by, sort=False).median())
-    assert st.median(frame[["a"]], by=by).values.shape == (3, 1)
+    assert st.median(frame[["a"]], by=by, method="lower").values.shape == (3, 1)
     with pytest.raises(ValueError, match="by: has other labels"):
-        st.median(frame, by=by[::-1])
+        st.median(frame, by=by[::-1], method="lower")
     with pytest.raises(ValueError, match="its int64 became float64 beside the other columns"):
-        st.median(frame.assign(d=2**60 + 1), by=by)
+        st.median(frame.assign(d=2**60 + 1), by=by, method="lower")
     with pytest.raises(TypeError, match="columns of datetime64.* and float64"):
-        st.median(frame.assign(d=pd.Timestamp(0)), by=by)
+        st.median(frame.assign(d=pd.Timestamp(0)), by=by, method="lower")
     with pytest.raises(TypeError, match="x: .*cast"):
-        st.median(frame.assign(d="text"), by=by)
+        st.median(frame.assign(d="text"), by=by, method="lower")
 
 
 def test_an_arrow_table_with_one_column_is_that_column():
     table = pytest.importorskip("pyarrow").table({"x": np.arange(7.0)})
-    assert st.median(table, by=KEYS).values.tolist() == [2, 4, 3] and st.median(table, offsets=[0, 3, 7]).tolist() == [1, 4]
+    assert st.median(table, by=KEYS, method="lower").values.tolist() == [2, 4, 3]
+    assert st.median(table, offsets=[0, 3, 7], method="lower").tolist() == [1, 4]
 
 
 @pytest.mark.parametrize("method", ["linear", "midpoint", "hazen"])

@@ -42,10 +42,10 @@ def test_a_list_of_columns(counts):
 
 def test_each_column_of_a_list_keeps_its_dtype_and_nulls():
     days = np.array(["2020", "NaT", "2020", "NaT", "NaT"], "M8[D]")
-    found = st.median(X, by=[days, np.array(list("ababb")), [1, 1, 1, None, 1], st.tensor([3, 3, 3, 3, 3])])
+    found = st.median(X, by=[days, np.array(list("ababb")), [1, 1, 1, None, 1], st.tensor([3, 3, 3, 3, 3])], method="lower")
     assert [keys.dtype.kind for keys in found.keys] == list("MUOi") and found.values.tolist() == [5, 2, 4]
     assert [keys.tolist() for keys in found.keys] == [[datetime.date(2020, 1, 1), None, None], list("abb"), [1, 1, None], [3, 3, 3]]
-    assert [keys.shape for keys in st.median(X[:0], by=[days[:0], days[:0]]).keys] == [(0,), (0,)]
+    assert [keys.shape for keys in st.median(X[:0], by=[days[:0], days[:0]], method="lower").keys] == [(0,), (0,)]
 
 
 def test_scalars_in_a_list_are_keys():
@@ -73,10 +73,10 @@ def test_labels():
     pd = pytest.importorskip("pandas")
     frame = pd.DataFrame({"x": X, "a": ROWS, "b": 0}, list("vwxyz"))
     for by in ([frame["a"], frame["b"]], [frame["a"].to_numpy(), frame["b"]], frame[["a", "b"]], pd.Index(ROWS)):
-        assert st.median(frame["x"], by=by).values.tolist() == [5, 2, 4]
+        assert st.median(frame["x"], by=by, method="lower").values.tolist() == [5, 2, 4]
     for x, by in ((frame["x"], [frame["a"], frame["b"][::-1]]), (X, [frame["a"], frame["b"][::-1]]), (frame["x"], frame[["a", "b"]][::-1])):
         with pytest.raises(ValueError, match="has other labels"):
-            st.median(x, by=by)
+            st.median(x, by=by, method="lower")
 
 
 def test_pandas_types():

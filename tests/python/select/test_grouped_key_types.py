@@ -182,7 +182,7 @@ def test_between_the_libraries():
 def test_selected_values_keep_their_type(values, dtype):
     frame = pl.DataFrame({"k": [1, 2, 3, 4], "x": pl.Series([*values, None], dtype=dtype)})
     assert_polars_equal(st.topk(frame["x"], 2, by=frame["k"]).to_polars(), frame.with_columns(position=pl.int_range(4)))
-    assert_polars_equal(st.median(frame["x"], by=frame["k"]).to_polars(), frame)
+    assert_polars_equal(st.median(frame["x"], by=frame["k"], method="lower").to_polars(), frame)
 
 
 def test_names_in_polars():

@@ -75,7 +75,7 @@ def test_ranks_of_a_table_name_their_column():
 
 
 def test_values_keep_their_zone_and_their_nulls():
-    assert_same(st.median(FRAME.day, by=FRAME.host).to_pandas(), FRAME.iloc[[0, 3]].set_index("host").day)
+    assert_same(st.median(FRAME.day, by=FRAME.host, method="lower").to_pandas(), FRAME.iloc[[0, 3]].set_index("host").day)
     assert st.topk(FRAME[["day", "day"]], 1, by=FRAME.host).to_pandas().value.dtype == DAYS.dtype
     with pytest.raises(ValueError, match="several time zones"):
         st.topk(FRAME[["day"]].assign(utc=DAYS.dt.tz_convert("UTC")), 1, by=FRAME.host).to_pandas()
@@ -86,7 +86,7 @@ def test_values_keep_their_zone_and_their_nulls():
     counts -= large
     assert_same(st.median(counts, by=FRAME.host, **LINEAR).to_pandas(), counts.groupby(FRAME.host).median())
     masked = np.ma.masked_array(np.arange(6), [0, 1] * 3)
-    assert st.median(masked, by=FRAME.host).to_pandas().tolist() == [2, pd.NA]
+    assert st.median(masked, by=FRAME.host, method="lower").to_pandas().tolist() == [2, pd.NA]
 
 
 @pytest.mark.parametrize("call", [lambda x, **options: st.quantile(x, [0, 0.5, 1], **options), st.median, st.mad,
@@ -144,7 +144,7 @@ def test_copies_remember():
 
 def test_a_pickle_loads_without_pandas():
     program = "import pickle, sys; sys.modules['pandas'] = None; print(pickle.load(sys.stdin.buffer).values.tolist())"
-    stored = pickle.dumps(st.median(FRAME[["size"]], by=FRAME.day))
+    stored = pickle.dumps(st.median(FRAME[["size"]], by=FRAME.day, method="lower"))
     done = subprocess.run([sys.executable, "-c", program], input=stored, capture_output=True, check=True)
     assert done.stdout.strip() == b"[[3], [2], [4]]"
 
@@ -190,7 +190,7 @@ def test_rare_labels_are_pickled_as_usual():
 def test_a_name_that_cannot_be_pickled_is_dropped():
     x = FRAME["size"].copy()
     x.name = lambda: 0
-    again = pickle.loads(pickle.dumps(st.median(x, by=FRAME.day)))
+    again = pickle.loads(pickle.dumps(st.median(x, by=FRAME.day, method="lower")))
     assert again.to_pandas(by=FRAME.day).tolist() == [3, 2, 4]
 
 

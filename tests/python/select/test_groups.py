@@ -18,9 +18,10 @@ def padded(rows, width):
 
 def test_offsets():
     values, indices = st.topk(X, 2, offsets=OFFSETS)
-    assert values.tolist() == [[9, 5], [0, 0], [7, 4]] and indices.tolist() == [[2, 0], [-1, -1], [1, 0]]
+    np.testing.assert_equal(values, [[9, 5], [np.nan, np.nan], [7, 4]])
+    assert indices.tolist() == [[2, 0], [-1, -1], [1, 0]]
     assert st.rank_window(X, 1, 3, offsets=OFFSETS).indices.tolist() == [[0, 2], [-1, -1], [1, -1]]
-    np.testing.assert_equal(st.median(X, offsets=OFFSETS), [5, np.nan, 4])
+    np.testing.assert_equal(st.median(X, offsets=OFFSETS, method="lower"), [5, np.nan, 4])
     np.testing.assert_equal(st.quantile(X, [0, 0.5], offsets=OFFSETS), [[2, np.nan, 4], [5, np.nan, 5.5]])
     assert st.topk(X[::-2], 9, offsets=np.array([1, 3], "u1")).indices.tolist() == padded([[0, 1]], 9)
     assert st.topk(X, 2, offsets=None, by=None).indices.tolist() == [2, 4]
@@ -30,9 +31,10 @@ def test_offsets():
 def test_keys():
     found = st.topk(X, 2, by=KEYS)
     assert type(found) is st.Grouped and found.keys.dtype == KEYS.dtype and found.keys.tolist() == ["b", "a", "c"]
-    assert found.values.tolist() == [[9, 5], [7, 2], [4, 0]] and found.indices.tolist() == [[2, 0], [4, 1], [3, -1]]
+    np.testing.assert_equal(found.values, [[9, 5], [7, 2], [4, np.nan]])
+    assert found.indices.tolist() == [[2, 0], [4, 1], [3, -1]]
     assert pickle.loads(pickle.dumps(found)).keys.tolist() == ["b", "a", "c"]
-    assert [part.tolist() for part in st.median(X, by=KEYS)] == [["b", "a", "c"], [5, 2, 4], [0, 1, 3]]
+    assert [part.tolist() for part in st.median(X, by=KEYS, method="lower")] == [["b", "a", "c"], [5, 2, 4], [0, 1, 3]]
     _, values, indices = st.quantile(X, [0.5, 1], by=KEYS)
     assert values.tolist() == [[7, 4.5, 4], [9, 7, 4]] and indices is None
 
@@ -49,7 +51,8 @@ def test_random_groups_match_the_reference(dtype):
         within = [reference.ranked(x[rows], descending, nan)[lo:hi] for rows in members]
         within = within if is_sorted else [sorted(row) for row in within]
         assert found.indices.tolist() == padded([rows[row].tolist() for rows, row in zip(members, within, strict=True)], hi - lo)
-        assert reference.same_bits(found.values, np.where(found.indices < 0, x.dtype.type(0), x[found.indices]))
+        padding = x.dtype.type(0 if x.dtype.kind in "iu" else np.nan)
+        assert reference.same_bits(found.values, np.where(found.indices < 0, padding, x[found.indices]))
         ordered, offsets = x[np.concatenate(members)], np.cumsum([0, *map(len, members)])
         segments = st.rank_window(ordered, lo, hi, descending=descending, sorted=is_sorted, nan=nan, offsets=offsets)
         assert segments.indices.tolist() == padded(within, hi - lo) and reference.same_bits(segments.values, found.values)
@@ -113,11 +116,11 @@ def test_times_and_masked_values():
     times = np.array(["2020-01-05", "NaT", "2020-01-09", "NaT", "2020-01-07"], "M8[D]")
     latest = st.topk(times, 1, by=KEYS, nan="last")
     assert latest.values.astype(str).tolist() == [["2020-01-09"], ["2020-01-07"], ["NaT"]]
-    assert st.median(times, offsets=[0, 3, 4], nan="omit").astype(str).tolist() == ["2020-01-05", "NaT"]
+    assert st.median(times, offsets=[0, 3, 4], nan="omit", method="lower").astype(str).tolist() == ["2020-01-05", "NaT"]
     assert st.quantile(times, 0.5, by=KEYS).values.astype(str).tolist() == ["2020-01-07", "NaT", "NaT"]
     masked = np.ma.array(X.astype("i8"), mask=[0, 0, 1, 1, 0])
     assert st.topk(masked, 2, by=KEYS).values.tolist() == [[5, None], [7, 2], [None, None]]
-    assert st.median(masked, offsets=[0, 2, 4, 5]).tolist() == [2, None, 7]
+    assert st.median(masked, offsets=[0, 2, 4, 5], method="lower").tolist() == [2, None, 7]
 
 
 def test_results_are_in_the_library_of_the_values():
@@ -176,7 +179,7 @@ def test_invalid_values():
     with pytest.raises(ValueError, match="weights: cannot be combined"):
         st.median(X, offsets=OFFSETS, weights=X)
     with pytest.raises(ValueError, match="group 1 is empty"):
-        st.median(X.astype("i4"), offsets=OFFSETS)
+        st.median(X.astype("i4"), offsets=OFFSETS, method="lower")
     with pytest.raises(st.Error, match="row 2 is NaN"):
         st.topk(np.where(X == 9, np.nan, X), 1, by=KEYS, nan="error")
 

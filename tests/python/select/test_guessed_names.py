@@ -35,7 +35,7 @@ def test_other_names_for_the_nan_policy(name, keyword):
     (lambda x: st.rank_window(x, 0, 1, ascending=True), "; use descending="), (lambda x: st.rankdata(x, descending=1), "; use ascending="),
     (lambda x: st.quantile(x, 0.5, interpolation="lower"), "; use method="), (lambda x: st.iqr(x, rng=(25, 75)), "; use q="),
     (lambda x: st.rolling_quantile(x, 0.5, 2, min_samples=1), "; use min_count="),
-    (lambda x: st.median(x, skipna=True), "and method='linear' for the mean of two middle values"),
+    (lambda x: st.median(x, skipna=True), "; use nan=, such as nan='omit' to skip NaN"),
     (lambda x: st.nanmedian(x, by=x), r"; use median\(..., by=..., nan='omit'\)"),
     (lambda x: st.nanquantile(x, 0.5, weights=x), r"; use quantile\(..., weights=..., nan='omit'\)"),
     (lambda x: st.rolling_median(x, 2, skipna=True), "; pass min_count=1 to skip NaN"), (lambda x: st.sigma_clip(x, color=1), "'color'$")])

@@ -105,8 +105,8 @@ def test_lengths(dtype):
 
 def test_padding_is_ignored_and_an_empty_row_gives_nan():
     x = np.array([[4, 2, np.nan], [np.nan] * 3])
-    np.testing.assert_array_equal(st.median(x, 1, lengths=[2, 0], nan="error"), [2, np.nan])
-    assert st.median(x[0], lengths=1) == 4
+    np.testing.assert_array_equal(st.median(x, 1, lengths=[2, 0], nan="error", method="lower"), [2, np.nan])
+    assert st.median(x[0], lengths=1, method="lower") == 4
 
 
 def test_lengths_keep_gradients():
@@ -128,4 +128,4 @@ def test_lengths_of_torch_tensors():
 ])
 def test_invalid_lengths(options, error, message):
     with pytest.raises(error, match="^lengths: .*" + message):
-        st.median(np.ones((2, 3), "i4"), **{"dim": 1, **options})
+        st.median(np.ones((2, 3), "i4"), **{"dim": 1, **options}, method="lower")

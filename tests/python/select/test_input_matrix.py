@@ -17,6 +17,8 @@ LISTED = [
     (("*", "empty mask", "Index, *", "[is]*"), TypeError, "is a masked array"),  # ids and search
     (("list", "nulls", "*", "*"), TypeError, "vector 0 is not a list of numbers"),
     (("*", "*", "quantile_filter", "footprint"), ValueError, "has missing values"),
+    (("*", "*", "stream_quantile", "chunks"), ValueError, "columns of a data frame would be pooled"),
+    (("*", "*", "QuantileSketch*", "x"), ValueError, "columns of a data frame would be pooled"),
 ]
 
 

@@ -46,10 +46,11 @@ def test_numpy_is_not_needed_for_lists_and_arrow():
     code = ("import sys; sys.modules['numpy'] = None\n"
             "import nanoarrow as na, spiraltorch as st\n"
             "column = na.Array([3.0, None, 1.0, 2.0], na.float64())\n"
-            "print(st.median([3, 1, 2]), st.topk((1, 2.5), 1).values.tolist(), st.median(column, nan='omit'),\n"
-            "      st.stream_topk([column], 1, nan='last').indices.tolist())")
+            "sketch = st.QuantileSketch(); sketch.add(column); assert sketch.count == 3\n"
+            "print(st.median([3, 1, 2]), st.topk((1, 2.5), 1).values.tolist(), st.median(column),\n"
+            "      st.stream_topk([column], 1).indices.tolist())")
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900)
-    assert done.stdout.strip() == "2 [2.5] 2.0 [0]", done.stderr
+    assert done.stdout.strip() == "2.0 [2.5] 2.0 [0]", done.stderr
 
 
 # ---- Lists and masks ----
@@ -183,7 +184,7 @@ def test_arrow_types_that_are_rejected():
                "maps": pa.array([[(1, 2)]], pa.map_(pa.int8(), pa.int8())), "list views": pa.array([[1]], pa.list_view(pa.int8()))}
     for text, column in columns.items():
         for x in (column, pa.table({"a": column})):
-            for call in (st.median, lambda x: st.topk(x, 1), lambda x: st.rolling_median(x, 1, 0), st.QuantileSketch().add):
+            for call in (st.median, lambda x: st.topk(x, 1, dim=-1), lambda x: st.rolling_median(x, 1, 0), st.QuantileSketch().add):
                 with pytest.raises(TypeError, match=f"^x: .*{text}.*cast"):
                     call(x)
     records = pa.table({"a": [1.0], "b": [2.0]}, metadata={"ARROW:extension:name": "money"})
@@ -212,7 +213,7 @@ def test_pandas_types():
                     ([pd.Categorical([1, 2], [2, 1], ordered=True)] * 2, "ordered categorical.*codes"),
                     (pd.DataFrame({"a": [1.0], "b": pd.to_timedelta([1])}), "columns of float64 and timedelta64")):
         with pytest.raises(TypeError, match=f"^x: .*{text}"):
-            st.median(x)
+            st.median(x, None)
     assert st.median(pd.Series(pd.arrays.SparseArray([0, 0, 3]))) == 0
     assert st.topk(pd.Series([1, None], dtype="Float32"), 1).values.dtype == np.float32
     zoned = pd.Series(DAYS.astype("M8[ns]")).dt.tz_localize("Asia/Tokyo")
@@ -266,24 +267,25 @@ def test_units_must_agree_even_after_a_plain_array():
 @pytest.mark.parametrize("name", COMBINING)
 def test_labels_must_agree_even_after_a_plain_array(name):
     frame = need("pandas").DataFrame(np.eye(2), ["p", "q"], ["a", "b"])
+    frame = frame[["a"]] if name == "stream_quantile" else frame
     COMBINING[name]([np.eye(2), frame, frame])
     with pytest.raises(ValueError, match="has other labels"):
         COMBINING[name]([np.eye(2), frame, frame[::-1] if name == "merge" else frame.rename(columns={"a": "c"})])
 
 
-def test_the_warning_names_the_axis_whose_labels_weights_or_lengths_have():
+def test_the_error_names_the_axis_whose_labels_weights_or_lengths_have():
     pd = need("pandas")
     frame = pd.DataFrame([[1.0, 2.0], [3.0, 4.0]], list("xy"), list("ab"))
     per_column = pd.Series([1, 2], frame.columns)
-    with pytest.warns(UserWarning, match="^weights: has the labels of axis 1 of x, but is matched by position with axis 0; check dim"):
-        assert st.median(frame, 0, weights=per_column).tolist() == [3, 4]
-    with pytest.warns(UserWarning, match="^weights: has the labels of axis 0 of x, but is matched by position with axis 1"):
+    with pytest.raises(ValueError, match="^weights: has the labels of axis 1 of x, but runs along axis 0; check dim"):
+        st.median(frame, 0, weights=per_column)
+    with pytest.raises(ValueError, match="^weights: has the labels of axis 1 of x, but runs along axis 0"):
         st.median(frame, 0, weights=frame.T)
-    with pytest.warns(UserWarning, match="^lengths: has the labels of axis 1 of x, but is matched by position with axis 0"):
+    with pytest.raises(ValueError, match="^lengths: has the labels of axis 1 of x, but runs along axis 0"):
         st.topk(frame, 1, 1, lengths=per_column)
 
 
-def test_weights_and_lengths_that_share_no_label_are_matched_by_position():
+def test_weights_and_lengths_that_share_no_label_are_an_error():
     pd, xr = need("pandas"), need("xarray")
     days, weights = pd.date_range("2024-01-01", periods=3), pd.Series([1, 1, 5])
     prices = pd.Series([1.0, 2.0, 3.0], days)
@@ -291,11 +293,11 @@ def test_weights_and_lengths_that_share_no_label_are_matched_by_position():
     for x, given in [(prices, weights), (frame, weights), (frame, pd.DataFrame({"a": weights, "b": weights})),
                      (prices.set_axis(pd.MultiIndex.from_arrays([days, [0, 1, 2]])), weights),
                      (xr.DataArray(prices.values, {"t": days}), xr.DataArray(weights.values, {"t": [0, 1, 2]}))]:
-        with pytest.warns(UserWarning, match="^weights: shares no label with x, and is matched by position") as caught:
-            assert np.all(st.median(x, 0, weights=given) == 3)
-        assert [each.filename for each in caught] == [__file__]
-    with pytest.warns(UserWarning, match="^lengths: shares no label"):
-        assert st.topk(frame, 1, 0, lengths=pd.Series([1, 2])).values.tolist() == [[1, 2]]
+        with pytest.raises(ValueError, match=r"^weights: has other labels than x.* weights.to_numpy\(\) to match by position"):
+            st.median(x, 0, weights=given)
+        assert np.all(st.median(x, 0, weights=given.to_numpy()) == 3)
+    with pytest.raises(ValueError, match="^lengths: has other labels"):
+        st.topk(frame, 1, 0, lengths=pd.Series([1, 2]))
     for x, given in [(prices.set_axis([2, 3, 4]), weights), (prices, weights[:2]), (frame, pd.DataFrame({"b": weights, "a": weights}))]:
         with pytest.raises(ValueError, match="^weights: has other labels"):
             st.median(x, 0, weights=given)
@@ -304,7 +306,7 @@ def test_weights_and_lengths_that_share_no_label_are_matched_by_position():
 def test_the_row_labels_of_chunks_may_differ():
     frame = need("pandas").DataFrame({"a": [1.0, 5.0], "b": [2.0, 3.0]})
     assert st.stream_topk([frame["a"][:1], frame["a"][1:]], 1).values.tolist() == [5]
-    assert st.stream_quantile([frame[:1], frame[1:][["b", "a"]]], 1) == 5
+    assert st.stream_quantile([frame[:1][["a"]], frame[1:][["a"]]], 1) == 5
 
 
 def test_weights_must_run_along_the_reduced_dimension():
@@ -332,9 +334,9 @@ def test_astropy_tables_are_matrices():
     table, units = need("astropy.table"), need("astropy.units")
     assert st.median(table.Table({"a": [1.0, 5, 2], "b": [7, 8, 9]}), dim=0).tolist() == [2, 8]
     assert st.median(table.Table({"a": np.ma.array([1.0, 5, 2], mask=[1, 0, 1]), "b": [7, 8, 9]}), dim=0).tolist() == [5, 8]
-    assert st.topk(table.QTable({"a": [1, 5] * units.m, "b": [3, 4] * units.m}), 1).values.tolist() == [[3], [5]]
+    assert st.topk(table.QTable({"a": [1, 5] * units.m, "b": [3, 4] * units.m}), 1, dim=-1).values.tolist() == [[3], [5]]
     with pytest.raises(ValueError, match="^x: has columns in m and km"):
-        st.median(table.QTable({"a": [1, 5] * units.m, "b": [3, 4] * units.km}))
+        st.median(table.QTable({"a": [1, 5] * units.m, "b": [3, 4] * units.km}), None)
 
 
 def test_q_may_be_a_ratio_of_astropy():
@@ -362,16 +364,16 @@ def test_pandas_converts_columns_of_a_pyarrow_without_an_export(monkeypatch):
     x, keys = pd.Series(pd.arrays.ArrowExtensionArray(pa.array([3.0, 1, None, 5]))), pd.Series(list("abab"), dtype="string[pyarrow]")
     for column in x, keys:
         monkeypatch.setattr(type(column.array), "__arrow_array__", lambda self, type=None: object())
-    assert st.median(x, nan="omit") == 3
-    found = st.median(x, by=keys, nan="omit")
+    assert st.median(x, nan="omit", method="lower") == 3
+    found = st.median(x, by=keys, nan="omit", method="lower")
     assert found.keys.tolist() == ["a", "b"] and found.values.tolist() == [3, 1]
 
 
 def test_companions_may_be_anything_that_numpy_converts():
     x, numbers = np.array([4.0, 1, 2]), np.array([9, 1, 1])
     for given in collections.deque([9, 1, 1]), types.SimpleNamespace(__array_interface__=numbers.__array_interface__):
-        assert st.median(x, weights=given) == 4 and st.median(x, by=given).keys.tolist() == [9, 1]
-    assert st.median(x, offsets=collections.deque([0, 1, 3])).tolist() == [4, 1]
+        assert st.median(x, weights=given) == 4 and st.median(x, by=given, method="lower").keys.tolist() == [9, 1]
+    assert st.median(x, offsets=collections.deque([0, 1, 3]), method="lower").tolist() == [4, 1]
     assert st.median(x, weights=st.tensor([9.0, 1, 1], requires_grad=True)) == 4
     with pytest.raises(TypeError, match="weights: expected an array"):
         st.median(x, weights={0: 9, 1: 1, 2: 1})
@@ -384,4 +386,4 @@ def test_times_that_overflow_their_common_unit_are_rejected():
         with pytest.raises(ValueError, match="outside the range of datetime64.ns."):
             call()
     with pytest.raises(ValueError, match="outside the range"):
-        st.topk(need("pyarrow").table({"end": far, "start": fine}), 1)
+        st.topk(need("pyarrow").table({"end": far, "start": fine}), 1, 1)

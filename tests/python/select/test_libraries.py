@@ -33,9 +33,8 @@ def test_no_library_is_imported():
 def test_the_import_loads_few_modules():
     code = "import sys, spiraltorch; print(*sorted(name.partition('.')[2] for name in sys.modules if name.startswith('spiraltorch.')))"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=900)
-    assert done.stdout.split() == ["_core", "_core.dynamo", "_core.import_hooks", "_core.thread_limits", "_engine", "_inputs",
-                                   "_inputs.table_defaults", "_moved", "_results", "_results.grouped", "kdsl", "planning", "statistics",
-                                   "tuning"], done.stderr
+    assert done.stdout.split() == ["_core", "_core.dynamo", "_core.import_hooks", "_core.thread_limits", "_engine", "_moved", "_results",
+                                   "_results.grouped", "kdsl", "planning", "statistics", "tuning"], done.stderr
 
 
 # ---- buffers ------------------------------------------------------------------------------------------------------------
@@ -273,24 +272,24 @@ def test_integers_that_were_rounded_are_refused(dtype, view, most):
 def test_integers_with_gaps_of_pandas():
     pandas = pytest.importorskip("pandas", reason="pandas is not installed")
     for dtype in ("Int64", "UInt64"):
-        assert st.topk(pandas.Series([LARGE + 1, LARGE + 2], dtype=dtype), 1).indices.tolist() == [1]
+        assert st.topk(pandas.Series([LARGE + 1, LARGE + 2], dtype=dtype), 1, nan="greatest").indices.tolist() == [1]
     assert st.topk(pandas.Series([4, None, 7], dtype="Int64"), 1, nan="least").indices.tolist() == [2]
     assert st.topk(pandas.DataFrame({"a": [4, None], "b": [7.5, 2]}, dtype="Float64"), 1, 0, nan="least").indices.tolist() == [[0, 0]]
-    assert st.topk(pandas.Series([LARGE + 1, LARGE + 2, None], dtype="Int64"), 2).values.tolist() == [None, LARGE + 2]
+    assert st.topk(pandas.Series([LARGE + 1, LARGE + 2, None], dtype="Int64"), 2, nan="greatest").values.tolist() == [None, LARGE + 2]
     with pytest.raises(ValueError, match="x: its Int64 became float64"):
         st.band_compact(pandas.Series([LARGE + 1, LARGE + 2, None], dtype="Int64"), 0, 1)
     with pytest.raises(ValueError, match="x: its int64 became float64.*columns of one dtype"):
-        st.topk(pandas.DataFrame({"a": [LARGE + 1, LARGE + 2], "b": [0.5, 1]}), 1, 0)
-    assert st.topk(pandas.DataFrame({"a": [3, 4], "b": [1e300, 1]}), 1, 0).indices.tolist() == [[1, 0]]
+        st.topk(pandas.DataFrame({"a": [LARGE + 1, LARGE + 2], "b": [0.5, 1]}), 1, 0, nan="greatest")
+    assert st.topk(pandas.DataFrame({"a": [3, 4], "b": [1e300, 1]}), 1, 0, nan="greatest").indices.tolist() == [[1, 0]]
 
 
 def test_integers_with_gaps_of_polars_and_pyarrow():
     polars = pytest.importorskip("polars", reason="polars is not installed")
     pyarrow = pytest.importorskip("pyarrow", reason="pyarrow is not installed")
     for make in (polars.Series, pyarrow.array, lambda numbers: pyarrow.chunked_array([numbers])):
-        assert st.topk(make([LARGE + 1, LARGE + 2]), 1).indices.tolist() == [1]
+        assert st.topk(make([LARGE + 1, LARGE + 2]), 1, nan="greatest").indices.tolist() == [1]
         assert st.topk(make([4, None, 7]), 1, nan="least").indices.tolist() == [2]
-        assert st.topk(make([LARGE + 1, LARGE + 2, None]), 2).values.tolist() == [None, LARGE + 2]
+        assert st.topk(make([LARGE + 1, LARGE + 2, None]), 2, nan="greatest").values.tolist() == [None, LARGE + 2]
         with pytest.raises(ValueError, match="x: its [Ii]nt64 became float64"):
             st.band_compact(make([LARGE + 1, LARGE + 2, None]), 0, 1)
 

@@ -50,7 +50,8 @@ def test_offsets_leave_missing_places_missing():
     x = numpy.array([[5.0, -1.0, -2.0], [-3.0, -4.0, -5.0]])
     parts = [st.topk(x[:, :2], 2, lengths=numpy.array([1, 2])), st.topk(x[:, 2:].astype("f8"), 1)]
     found = st.merge(parts, 3, offsets=[0, 2])
-    assert found.indices.tolist() == [[0, 2, -1], [0, 1, 2]] and found.values.tolist() == [[5, -2, 0], [-3, -4, -5]]
+    assert found.indices.tolist() == [[0, 2, -1], [0, 1, 2]]
+    numpy.testing.assert_equal(found.values, [[5, -2, numpy.nan], [-3, -4, -5]])
     narrow = [(values, indices.astype("i4")) for values, indices in parts]
     assert (st.merge(narrow, 3, offsets=numpy.array([10, 12])).indices == numpy.where(found.indices < 0, -1, found.indices + 10)).all()
     for offsets, words in [([0], "got 1 numbers; expected one for each of 2 parts"), ([0, -1], "-1, of part 1, is negative"),
@@ -61,7 +62,8 @@ def test_offsets_leave_missing_places_missing():
 
 def test_places_that_nothing_fills():
     some = numpy.array([3.0, 5.0]), numpy.array([7, -1])
-    assert st.merge([some], 3).values.tolist() == [3, 0, 0] and st.merge([some], 3).indices.tolist() == [7, -1, -1]
+    numpy.testing.assert_equal(st.merge([some], 3).values, [3, numpy.nan, numpy.nan])
+    assert st.merge([some], 3).indices.tolist() == [7, -1, -1]
     assert st.merge(iter([some, some]), 0).values.shape == (0,)
 
 

@@ -139,7 +139,7 @@ def test_the_other_spellings():
 def test_integers_keep_their_zero_and_other_policies_their_padding():
     assert st.topk(np.array([[3, 7]]), 2, lengths=[1], nan="omit").values.tolist() == [[3, 0]]
     assert st.topk(np.array([[3.0, 7]]), 2, lengths=[1], nan="last").values.tolist() == [[3, 0]]
-    assert st.merge([(np.array([3.0]), np.array([0]))], 2).values.tolist() == [3, 0]
+    assert st.merge([(np.array([3]), np.array([0]))], 2, nan="omit").values.tolist() == [3, 0]
 
 
 def test_merged_neighbors_have_no_perfect_match():

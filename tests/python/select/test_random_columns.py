@@ -54,7 +54,7 @@ def test_columns(library):
             assert_same(_engine.read_values(column), with_nan(values, nulls))
         if nulls.any() and dtype[0] in "iu":
             assert _engine.read_values(column, True) is None
-        assert listed(st.median(column, by=codes, nan="omit").values) == lower_medians(values, nulls, codes)
+        assert listed(st.median(column, by=codes, nan="omit", method="lower").values) == lower_medians(values, nulls, codes)
 
 
 def test_other_layouts_and_masks():
@@ -92,7 +92,7 @@ def test_tables(library):
         has_null_integers = any(nulls.any() for values, nulls in columns if values.dtype.kind != "f")
         if pd is None and "f8" in dtypes and "f2" not in dtypes and not has_null_integers:
             assert_same(_engine.read_values(table), matrix)
-        assert_same(st.topk(table, 1, 1).values, st.topk(matrix, 1, 1).values)
+        assert_same(st.topk(table, 1, 1, nan="greatest").values, st.topk(matrix, 1, 1, nan="greatest").values)
         q, options = pick(random, [0.5, [0, 1], [0.9, 0.1, 0.5]]), {"method": pick(random, ["lower", "linear"]), "nan": "omit"}
         assert_same(st.quantile(table, q, 0, **options), st.quantile(matrix, q, 0, **options))
 

@@ -49,7 +49,7 @@ def test_lists():
 def test_a_polars_frame_keeps_its_chunks():
     pl = pytest.importorskip("polars")
     frame = pl.concat([pl.DataFrame({"a": [1.5, 2.5], "b": [7, None]})] * 2, rechunk=False)
-    assert st.median(frame, 0, nan="omit").tolist() == [1.5, 7] and frame.n_chunks() == 2
+    assert st.median(frame, 0, nan="omit", method="lower").tolist() == [1.5, 7] and frame.n_chunks() == 2
 
 
 def test_a_long_stream_without_numpy():
@@ -83,7 +83,7 @@ def test_unused_categories():
     pd, pa = pytest.importorskip("pandas"), pytest.importorskip("pyarrow")
     keys = pd.Categorical.from_codes([700, -1, 3, 700, 999], [f"user {i}" for i in range(1000)])
     for by in (keys, pa.array(keys)):
-        found = st.median([5, 6, 7, 4, 9], by=by)
+        found = st.median([5, 6, 7, 4, 9], by=by, method="lower")
         assert found.keys.tolist() == ["user 700", None, "user 3", "user 999"] and found.values.tolist() == [4, 6, 7, 9]
 
 
@@ -92,15 +92,15 @@ def test_unused_categories_do_not_become_objects(kind):
     pd = pytest.importorskip("pandas")
     categories = getattr(pd, kind)(0 if kind == "interval_range" else "2000-01-01", periods=20_000)
     by = pd.Series(pd.Categorical.from_codes([700, -1, 3, 700, 999], categories))
-    found = st.median([5, 6, 7, 4, 9], by=by)
+    found = st.median([5, 6, 7, 4, 9], by=by, method="lower")
     assert found.keys.tolist() == [categories[700], None, categories[3], categories[999]] and found.values.tolist() == [4, 6, 7, 9]
     tracemalloc.start()
     try:
-        st.median([5, 6, 7, 4, 9], by=by)
+        st.median([5, 6, 7, 4, 9], by=by, method="lower")
         assert tracemalloc.get_traced_memory()[1] < 100_000
     finally:
         tracemalloc.stop()
-    assert st.median([5, 6], by=pd.Categorical.from_codes([-1, -1], categories[:0])).keys.tolist() == [None]
+    assert st.median([5, 6], by=pd.Categorical.from_codes([-1, -1], categories[:0]), method="lower").keys.tolist() == [None]
 
 
 def test_a_key_that_shrinks_its_column():
@@ -158,7 +158,7 @@ def test_objects_in_polars_are_not_leaked():
     for container in (keys, frame):
         assert st.median(np.arange(3.0), by=container).values.tolist() == [1]
         with pytest.raises(TypeError, match="cannot be ranked"):
-            st.median(container)
+            st.median(container, None)
     gc.collect()
     assert sys.getrefcount(key) == before
 

@@ -47,7 +47,8 @@ def test_a_group_has_the_result_of_its_elements(statistic, x, nan):
 def test_weighted_medians(x, nan):
     keys, values, indices = st.median(x, by=KEYS, weights=WEIGHTS, nan=nan)
     assert_equal(values, [st.median(x[KEYS == key], weights=WEIGHTS[KEYS == key], nan=nan) for key in keys])
-    np.testing.assert_array_equal(st.median(x, by=KEYS, weights=np.ones(len(x)), nan=nan).indices, st.median(x, by=KEYS, nan=nan).indices)
+    np.testing.assert_array_equal(st.median(x, by=KEYS, weights=np.ones(len(x)), nan=nan).indices,
+                                  st.median(x, by=KEYS, nan=nan, method="lower").indices)
     assert (x[indices] == values)[indices >= 0].all()
 
 

@@ -12,7 +12,7 @@ import spiraltorch as st
 CALLS = [lambda x: st.median(x, nan="omit"), lambda x: st.quantile(x, [0.1234, 1], nan="omit"), lambda x: st.mad(x, nan="omit"),
          lambda x: st.trimmed_mean(x, 0.1, nan="omit"), lambda x: st.topk(x, 2, nan="last"), lambda x: st.rank_window(x, 1, 3),
          lambda x: st.band_compact(x, 0, 40000), lambda x: st.rolling_median(x, 2), lambda x: st.rankdata(x, nan="omit"),
-         lambda x: st.median(x, by=[1, 1, 2, 2]), lambda x: st.median(x, weights=[1, 2, 3, 4], nan="omit"),
+         lambda x: st.median(x, by=[1, 1, 2, 2], nan="propagate"), lambda x: st.median(x, weights=[1, 2, 3, 4], nan="omit"),
          lambda x: st.median_filter(x, 3, nan="omit"), lambda x: st.stream_topk([x], 2, nan="last")]
 
 
@@ -84,9 +84,9 @@ def test_series_that_polars_before_1_32_cannot_export(monkeypatch):
     assert st.topk(days - days[0], 1).values[0] == np.timedelta64(8, "D")
     assert st.rolling_median([1.0, 3.0, 8.0], "2D", times=days).tolist() == [1, 2, 8]
     for dtype in pl.Categorical, pl.Enum(["a", "b"]):
-        found = st.median([1, 2, 3], by=pl.Series(["b", "a", "b"], dtype=dtype))
+        found = st.median([1, 2, 3], by=pl.Series(["b", "a", "b"], dtype=dtype), method="lower")
         assert (found.keys.tolist(), found.values.tolist()) == (["b", "a"], [1, 2])
-    assert st.median([1, 2, 3], by=days).values.tolist() == [1, 2, 3]
+    assert st.median([1, 2, 3], by=days, method="lower").values.tolist() == [1, 2, 3]
 
 
 @pytest.mark.parametrize("sequence", [collections.deque, collections.UserList])

@@ -32,7 +32,8 @@ def test_masked_reductions(call, dtype, unmasked):
 def test_tensors(library, dtype):
     module, x = pytest.importorskip(library), np.random.default_rng(1).integers(1, 99, (4, 5, 6)).astype(dtype)
     tensor = module.tensor(x, dtype=getattr(module, dtype))
-    for call in (*REDUCTIONS, lambda a, dim: st.median(a, dim, weights=a), lambda a, dim: st.sigma_clip(a, 1, dim).mask):
+    medians = lambda a, dim: st.median(a, dim, method="lower"), lambda a, dim: st.median(a, dim, weights=a)
+    for call in (*medians, *REDUCTIONS[1:], lambda a, dim: st.sigma_clip(a, 1, dim).mask):
         found, expected = call(tensor, (0, 2)), call(x, (0, 2))
         assert type(found) is type(tensor) and found.tolist() == expected.tolist()
         assert found.dtype == getattr(module, expected.dtype.name)
@@ -69,8 +70,8 @@ def test_astropy_tables_beside_labeled_arguments():
     pd, table = pytest.importorskip("pandas"), pytest.importorskip("astropy.table")
     x = table.Table({"a": [1.0, 5.0, 3.0], "b": [8.0, 6.0, 4.0]})
     for by in (table.Table({"field": [0, 1, 0], "band": [2, 2, 2]}), pd.Series([0, 1, 0])):
-        assert st.median(x, by=by).values.tolist() == [[1, 4], [5, 6]]
-        assert st.median(pd.Series([1, 5, 3]), by=by).values.tolist() == [1, 5]
+        assert st.median(x, by=by, method="lower").values.tolist() == [[1, 4], [5, 6]]
+        assert st.median(pd.Series([1, 5, 3]), by=by, method="lower").values.tolist() == [1, 5]
     assert st.rolling_median(x, 2, 0, times=pd.Series([0, 1, 5])).tolist() == [[1, 8], [3, 7], [3, 4]]
 
 

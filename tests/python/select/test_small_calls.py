@@ -75,7 +75,7 @@ def test_words_and_keywords_need_not_be_interned_or_in_order():
 
 @pytest.mark.parametrize("name", ["method", "nan"])
 @pytest.mark.parametrize(("word", "error"), [("lower\0", ValueError), ("omit\0", ValueError), ("\ud800", ValueError), ("", ValueError),
-                                             (b"lower", TypeError), (None, TypeError)], ids=ascii)
+                                             (b"lower", TypeError), (0, TypeError)], ids=ascii)
 def test_other_words_are_errors(name, word, error):
     with pytest.raises(error, match=f"{name}: .* is not one of"):
         st.median(np.ones(3), **{name: word})

@@ -170,12 +170,12 @@ def test_the_first_row_with_nan_is_named():
 
 def test_medians():
     x = numpy.array([[4, 1, 3, 2], [9, 7, 8, 6]], dtype="float32")
-    assert st.median(x, 1).tolist() == [2, 7] and st.median(x, 0).tolist() == [4, 1, 3, 2] and st.median(x) == 4
+    assert st.median(x, 1).tolist() == [2.5, 7.5] and st.median(x, 0).tolist() == [6.5, 4, 5.5, 4] and st.median(x) == 5
     assert st.median(x, 1, method="higher").tolist() == [3, 8] and st.median(x, keepdim=True).shape == (1, 1)
     for n in range(1, 30):
         row = numpy.random.default_rng(n).normal(size=n)
-        assert st.median(row, method="linear") == numpy.quantile(row, 0.5) and st.median(row) == numpy.sort(row)[(n - 1) // 2]
-    assert st.median(array.array("q", [2**62 + 1, 2**62 + 3, 2**62 + 2])) == 2**62 + 2
+        assert st.median(row) == numpy.quantile(row, 0.5) and st.median(row, method="lower") == numpy.sort(row)[(n - 1) // 2]
+    assert st.median(array.array("q", [2**62 + 1, 2**62 + 3, 2**62 + 2]), method="lower") == 2**62 + 2
 
 
 @pytest.mark.parametrize("dtype, most", [("float64", 1e-12), ("float32", 1e-6), ("int16", 1e-12)])

@@ -23,7 +23,7 @@ def test_several_axes(axes):
     for q in (0.5, [0.25, 1]):
         for keeps in (False, True):
             assert same(st.quantile(x, q, axis=axes, keepdims=keeps), np.quantile(x, q, tuple(axes), keepdims=keeps))
-    assert same(st.median(x.astype("i2"), axes), np.quantile(x.astype("i2"), 0.5, tuple(axes), method="lower"))
+    assert same(st.median(x.astype("i2"), axes, method="lower"), np.quantile(x.astype("i2"), 0.5, tuple(axes), method="lower"))
 
 
 def test_tensors_keep_their_gradients():
@@ -46,7 +46,7 @@ def test_weights_by_their_definition():
         assert same(st.quantile(x, q, 0, weights=weights, nan="omit"), np.array(wanted, "f4"))
         assert same(st.quantile(x, q, 0, weights=weights, method="inverted_cdf"), np.where(np.isnan(x).any(0), np.nan, wanted).astype("f4"))
     x = random.normal(size=(6, 10))
-    assert same(st.median(x, 1, weights=np.ones(10)), st.median(x, 1))
+    assert same(st.median(x, 1, weights=np.ones(10)), st.median(x, 1, method="lower"))
     assert st.quantile(np.arange(8).reshape(2, 2, 2), 0.5, axis=(1, 0), weights=[[1, 9], [1, 1]]).tolist() == [4, 5]
     assert st.median(array.array("i", [5, 1, 9]), weights=[1, 1, 3]) == 9
 
@@ -102,7 +102,7 @@ def test_times_with_a_zone_come_back_as_utc():
     pandas = pytest.importorskip("pandas")
     x = pandas.Series(pandas.to_datetime(["2026-01-01 12:00", None, "2026-07-01 12:00"]).tz_localize("Europe/Oslo"))
     assert st.topk(x, 1, nan="last").values[0] == np.datetime64("2026-07-01T10:00")
-    assert st.median(x, nan="omit") == np.datetime64("2026-01-01T11:00")
+    assert st.median(x, nan="omit", method="lower") == np.datetime64("2026-01-01T11:00")
     with pytest.raises(ValueError, match="weights: has other labels"):
         st.median(x, weights=pandas.Series([1, 1, 5], index=[2, 1, 0]))
 
@@ -112,7 +112,7 @@ def test_times_with_a_zone_come_back_as_utc():
 def test_times_in_containers_without_a_numpy_dtype(library, kind, dtype):
     times = np.array([7, "NaT", 1, 3], object).astype(dtype)
     x = getattr(pytest.importorskip(library), kind)({"time": times} if kind == "DataFrame" else times)
-    assert st.median(x, nan="omit") == times[3] and np.isnat(st.median(x))
+    assert st.median(x) == times[3] and np.isnat(st.median(x, nan="propagate"))
     assert st.median(x, 0, weights=[5, 1, 1, 1], nan="omit") == times[0]
     assert np.array_equal(st.topk(x, 2, 0, nan="last").values.ravel(), times[[0, 3]])
 

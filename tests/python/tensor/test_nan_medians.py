@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The tensors' median, nanmedian and nanquantile select what a stable sort would, and the functions take every container."""
 import array
-import warnings
 
 import pytest
 
@@ -99,15 +98,10 @@ def test_containers_of_other_libraries(package, name):
     check_like_quantile(getattr(pytest.importorskip(package), name)(np.array(MATRIX)))
 
 
-@pytest.mark.parametrize(("dtype", "result"), [("f2", st.float32), ("f4", st.float32), (">f8", st.float64), ("u1", st.int64)])
-def test_numpy_arrays_still_give_tensors_and_an_axis_warns(dtype, result):
+@pytest.mark.parametrize(("dtype", "result"), [("f2", "f2"), ("f4", "f4"), (">f8", "f8"), ("u1", "f8")])
+def test_numpy_arrays_give_numpy_results(dtype, result):
     x = np.array([[4, 1, 3, 2], [9, 7, 8, 6]], dtype)
-    with pytest.warns(UserWarning, match=r"\(values, indices\).*spiraltorch\.numpy\.nanmedian") as caught:
-        values, indices = st.nanmedian(x, axis=1)
-    assert caught[0].filename == __file__
-    assert (values.dtype, values.tolist(), indices.tolist()) == (result, [2, 7], [3, 1])
-    with warnings.catch_warnings():
-        warnings.simplefilter("error")
-        assert st.nanmedian(x).dtype == result and st.nanquantile(x, 0.5, 1).tolist() == [2.5, 7.5]
-        assert st.nanmedian(st.tensor(x.astype("f4")), 1).indices.tolist() == [3, 1]
-        assert st.nanmedian(x, (0, 1)) == 4
+    for found in st.nanmedian(x, axis=1), st.nanquantile(x, 0.5, 1):
+        assert (type(found), found.dtype, found.tolist()) == (np.ndarray, result, [2.5, 7.5])
+    assert st.nanmedian(st.tensor(x.astype("f4")), 1).indices.tolist() == [3, 1]
+    assert st.nanmedian(x, (0, 1)) == 5 and st.nanmedian(x, interpolation="lower") == 4

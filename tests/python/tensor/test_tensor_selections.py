@@ -20,7 +20,7 @@ SELECTIONS = {
     "midk2d": lambda x: torch.midk2d(x[0], 2),
     "bottomk2d": lambda x: torch.bottomk2d(x[1], 2, sorted=False),
     "band": lambda x: torch.band_compact(x, -0.5, 0.7, 1),
-    "median": lambda x: (torch.median(x),),
+    "median": lambda x: (torch.median(x, method="lower"),),
     "median, axis 1": lambda x: (torch.median(x, 1, keepdim=True, method="higher"),),
     "quantile": lambda x: (torch.quantile(x, 0.3, axis=0),),
     "quantiles": lambda x: (torch.quantile(x, [0.3, 0.5, 1], 1, method="hazen", keepdims=True),),

@@ -20,8 +20,6 @@ _EQUIVALENTS = {
 def _hint(function: str, keyword: str, parameters: list[str]) -> str:
     ours = next((names for theirs, names in _EQUIVALENTS.items() if keyword in theirs.split()), ())
     name = next((each for each in ours if each in parameters and (each != "mode" or function == "top_k")), None)
-    if name == "nan" and function == "median":
-        return "; use nan='omit' to skip NaN, and method='linear' for the mean of two middle values, as in pandas and NumPy"
     if ours == ("nan",) and function.startswith("rolling_"):
         return "; a window with NaN gives NaN, unless min_count allows it; pass min_count=1 to skip NaN"
     if ours == ("nan",) and (name is None or function.startswith("sigma_")):

@@ -37,9 +37,7 @@ FUNCTIONS = {
     "traced_select": "_jax:select",
     "traced_quantile": "_jax:quantile",
     "call_sharded": "_jax",
-    "grouped_topk": "_select.groups:topk",
-    "grouped_bottomk": "_select.groups:bottomk",
-    "grouped_rank_window": "_select.groups:rank_window",
+    "grouped_select": "_select.groups:select",
     "grouped_quantile": "_select.groups:quantile",
 }
 

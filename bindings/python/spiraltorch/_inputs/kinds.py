@@ -47,6 +47,12 @@ def exports_arrow(cls: type) -> bool:
     return _has(cls, "__arrow_c_stream__", "__arrow_c_array__") and not describes_memory(cls) and cls.__name__ != "ImagingCore"
 
 
+def tensor_package(cls: type) -> str | None:
+    """Return "torch" or "spiraltorch" for their tensors. Other libraries also have a class named Tensor."""
+    packages = packages_of(cls) if hasattr(cls, "permute") else ()
+    return next((name for name in ("torch", "spiraltorch") if name in packages), None)
+
+
 def is_traced(cls: type) -> bool:
     """Return whether this is a tracer of JAX, which has no elements to read."""
     return issubclass(cls, getattr(sys.modules.get("jax.core"), "Tracer", ()))

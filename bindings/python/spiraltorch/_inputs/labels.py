@@ -8,7 +8,6 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from .._core import units
-from .._core.errors import warn_caller
 from .base import Input
 
 
@@ -18,57 +17,31 @@ def _same(ours: Any, theirs: Any) -> bool:
     return list(ours) == list(theirs)
 
 
-def _are_unrelated(ours: Any, theirs: Any) -> bool:
-    """Return whether two axes have the same length and no label in common, so that they can only be matched by position."""
-    if len(ours) != len(theirs):
-        return False
-    if getattr(ours, "nlevels", None) == getattr(theirs, "nlevels", None) == 1:
-        return not ours.isin(theirs).any()
-    return set(ours).isdisjoint(theirs)
-
-
-def _fix(other: Input) -> str:
-    return f"reorder it, for example with {other.name}.reindex(...), or pass {other.name}.to_numpy() to match by position"
-
-
-def _warn_of_positions(data: Input, other: Input, labels: Any, axis: int) -> None:
-    """Warn that `labels` of `other` are ignored along an axis of `data`. If they are those of another axis, that was probably meant."""
-    fix = f"pass {other.name}.to_numpy() if that is intended"
-    for meant in range(data.ndim):
-        if (own := data.labels[meant]) is not None and _same(labels, own):
-            warn_caller(f"{other.name}: has the labels of axis {meant} of {data.name}, but is matched by position with axis {axis}; "
-                        f"check dim and the order of the axes, or {fix}")
-            return
-    warn_caller(f"{other.name}: shares no label with {data.name}, and is matched by position; {fix}")
-
-
-def _compare(data: Input, other: Input, pairs: Sequence[tuple[int, int]], allow_unrelated: bool) -> tuple[Any, int] | None:
-    """Compare pairs of axes. Return the labels of `other` that are unrelated to those of `data`, and the axis of `data`; or None."""
+def _compare(data: Input, other: Input, pairs: Sequence[tuple[int, int]]) -> None:
+    """Compare pairs of axes."""
     if data.dims is not None and other.dims is not None and any(data.dims[ours] != other.dims[theirs] for ours, theirs in pairs):
         raise ValueError(f"{other.name}: has the dimensions {other.dims}, but must have {tuple(data.dims[ours] for ours, _ in pairs)} "
                          f"of {data.name}, in the same order; transpose or rename it")
-    unrelated = None
     for ours, theirs in pairs:
-        if (labels := other.labels[theirs]) is not None and (wanted := data.labels[ours]) is not None and not _same(labels, wanted):
-            if not (allow_unrelated and _are_unrelated(labels, wanted)):
-                raise ValueError(f"{other.name}: has other labels than {data.name}, or another order of them; {_fix(other)}")
-            unrelated = labels, ours
-    return unrelated
+        if (labels := other.labels[theirs]) is None or (wanted := data.labels[ours]) is None or _same(labels, wanted):
+            continue
+        problem = f"has other labels than {data.name}, or another order of them; reorder it, for example with {other.name}.reindex(...)"
+        for meant, own in enumerate(data.labels):
+            if own is not None and _same(labels, own):
+                problem = f"has the labels of axis {meant} of {data.name}, but runs along axis {ours}; check dim and the order of the axes"
+        raise ValueError(f"{other.name}: {problem}, or pass {other.name}.to_numpy() to match by position")
 
 
 class _Companion(NamedTuple):
     argument: Input
     axes: dict[int, int]  # its axis for each axis of the data that it runs along
-    allow_unrelated: bool
 
 
-def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow_unrelated: bool = False) -> None:
+def check_labels(data: Input, other: Input, axes: Sequence[int | None]) -> None:
     """Raise ValueError unless axis i of `other` has the name and the labels of axis axes[i] of `data`. None skips an axis.
 
     `data` may have no labels, so `other` is also compared with the arguments that were checked against `data` before. Axes that one of the
     two lacks are skipped: shapes are for the caller to check.
-
-    allow_unrelated: only warn of an axis that shares no label with the one that it is compared with.
     """
     if data.image_shape and other.image_shape not in (None, data.image_shape):
         raise ValueError(f"{other.name}: is an image of shape {other.image_shape}, but {data.name} has {data.image_shape}; rotate or "
@@ -76,16 +49,11 @@ def check_labels(data: Input, other: Input, axes: Sequence[int | None], *, allow
     if type(other.source) is np.ndarray:
         return
     own = {ours % data.ndim: theirs for theirs, ours in enumerate(axes[:other.ndim]) if ours is not None and -data.ndim <= ours < data.ndim}
-    unrelated = None if type(data.source) is np.ndarray else _compare(data, other, list(own.items()), allow_unrelated)
-    partner = data
+    if type(data.source) is not np.ndarray:
+        _compare(data, other, list(own.items()))
     for earlier in data.companions:
-        shared = [(earlier.axes[axis], theirs) for axis, theirs in own.items() if axis in earlier.axes]
-        found = _compare(earlier.argument, other, shared, allow_unrelated or earlier.allow_unrelated)
-        if unrelated is None:
-            unrelated, partner = found, earlier.argument
-    data.companions += (_Companion(other, own, allow_unrelated),)
-    if unrelated is not None:
-        _warn_of_positions(partner, other, *unrelated)
+        _compare(earlier.argument, other, [(earlier.axes[axis], theirs) for axis, theirs in own.items() if axis in earlier.axes])
+    data.companions += (_Companion(other, own),)
 
 
 class Alike:
@@ -93,13 +61,11 @@ class Alike:
 
     name: the argument that holds them. axes: those whose names and labels must agree; None means all.
     columns_only: ignore the labels of 1-D inputs, whose index names rows.
-    any_order: labels need only be the same set.
     item: what error messages call one input.
     """
 
-    def __init__(self, name: str, axes: Sequence[int] | None = (), columns_only: bool = False, *, any_order: bool = False,
-                 item: str = "number") -> None:
-        self._name, self._axes, self._columns_only, self._any_order, self._item = name, axes, columns_only, any_order, item
+    def __init__(self, name: str, axes: Sequence[int] | None = (), columns_only: bool = False, *, item: str = "number") -> None:
+        self._name, self._axes, self._columns_only, self._item = name, axes, columns_only, item
         self._first: dict[object, tuple[Any, str]] = {}
         self._count = 0
 
@@ -117,7 +83,7 @@ class Alike:
         self._count += 1
         if data.unit is not None:
             self._check_unit("unit", data.unit, who)
-            for position, column in enumerate(data.columns() if data.is_table and not self._any_order else ()):
+            for position, column in enumerate(data.columns() if data.is_table else ()):
                 if column.unit is not None:
                     self._check_unit(("unit", position), column.unit, who)
         if self._axes == () or (self._columns_only and data.ndim < 2):
@@ -130,6 +96,6 @@ class Alike:
         for axis in axes:
             if (labels := data.labels[axis]) is not None:
                 first, whose = self._first.setdefault(axis, (labels, who))
-                if first is not labels and not (set(labels) == set(first) if self._any_order else _same(labels, first)):
+                if first is not labels and not _same(labels, first):
                     raise self._error(who, f"has other labels than {whose}; align them first, for example with reindex_like, or select "
                                            "the same columns")

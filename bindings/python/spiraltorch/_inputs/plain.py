@@ -20,8 +20,8 @@ from .numpy_inputs import Array
 
 def tensor_library(x: object) -> Any:
     """Return the module torch or spiraltorch if x is one of its tensors, else None."""
-    packages = kinds.packages_of(type(x))
-    return next((sys.modules[name] for name in ("torch", "spiraltorch") if name in packages and hasattr(x, "permute")), None)
+    package = kinds.tensor_package(type(x))
+    return package and sys.modules[package]
 
 
 def _dtype_name(x: Any) -> str:

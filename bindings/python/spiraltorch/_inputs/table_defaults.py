@@ -1,144 +1,73 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The warning for a table that meets one of PyTorch's defaults. The extension imports this module, so it must load quickly.
+"""What an argument means if a call leaves it out, by the type of its input. src/select/table_defaults.c caches and applies this.
 
-A function tells an argument that was left out from an explicit one by identity: its defaults are the objects below, which print as
-"lower", "propagate" and None. src/select/table_defaults.h does the same for the functions that are written in C.
+A table is a column or frame of pandas, polars, Arrow, DuckDB or Dask, or a DataArray. Its nulls, NaN and NaT are missing values.
 """
 from __future__ import annotations
 
-import sys
+import importlib
+
+from . import kinds
+from .entry import has_numpy
 
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
-    from types import FrameType
-    from typing import Any, TypeVar
+    from typing import Any
 
-    _Result = TypeVar("_Result")
+LEFT_OUT: Any = ...  # the default of dim, for which None means all axes
 
+# What a function does with its input, as in table_defaults.h. MIDDLE is midk, whose ranks would count missing values.
+SELECTION, STATISTIC, MIDDLE = range(3)
 
-class DefaultsWarning(UserWarning):
-    """A column or table of pandas, polars, Arrow or xarray has met a default of `method`, `dim` or `nan` that differs from pandas'.
-
-    The message names the keywords to pass. Any explicit value silences it, also the default one.
-    """
-
-    __module__ = "spiraltorch"
+# `nan` for each of these.
+_FOR_ARRAYS = "greatest", "propagate", "greatest"
+_FOR_TABLES = "last", "omit", "error"
 
 
-# Decoding makes a new string, which equals the caller's but is never the same object.
-LOWER: Any = b"lower".decode()
-PROPAGATE: Any = b"propagate".decode()
-# Replace it by None before passing it on. Its copies are itself, and it has no class statement, which stubtest would compare with `int`.
-ALL_AXES: Any = type("AllAxes", (), {"__repr__": lambda self: "None", "__reduce__": lambda self: "ALL_AXES"})()
-
-NO_TABLE, COLUMN, FRAME = range(3)
-
-# The modules whose frames lie between a public function and its caller.
-_RELAYS = ("spiraltorch._tensor.operators.table", "spiraltorch._inputs.entry")
-_SELECTIONS = ("topk", "bottomk", "top_k", "topk2d", "stream_topk", "rank_window")
-_MAX_REMEMBERED = 4096
-_MAX_TYPES = 256  # a cache keeps its types alive
-
-# For each call that has warned, the warning filters of that time.
-_shown: dict[tuple[object, ...], list[object]] = {}
-# For each type, the attribute with a frame's column names, or "". A missing attribute of a polars class takes longer than a small call.
-_names_attributes: dict[type, str] = {}
+def _may_be_frame(cls: type, kind: str) -> bool:
+    if kind == "arrow_inputs" and (not hasattr(cls, "type") or hasattr(cls, "field")):  # of PyArrow's arrays, only structs have fields
+        return True
+    return kind == "astropy_inputs" or (kind != kinds.PLAIN and hasattr(cls, "columns"))
 
 
-def _names_attribute(cls: type) -> str:
-    name = _names_attributes.get(cls)
-    if name is None:
-        name = "columns" if hasattr(cls, "columns") else ""
-        if hasattr(cls, "read_next_batch"):
-            name = "schema"
-        if len(_names_attributes) >= _MAX_TYPES:
-            _names_attributes.clear()
-        _names_attributes[cls] = name
-    return name
+def defaults_of(cls: type) -> tuple[object, ...]:
+    """Return `nan` for each use, the median's `method` or None if a list's items decide it, and whether to call checked_frame."""
+    kind = kinds.kind_of(cls)
+    if kind in ("lists", "adapter"):
+        return *_FOR_ARRAYS, None if kind == "lists" else "linear", False
+
+    may_be_frame = _may_be_frame(cls, kind)
+    is_column = kind in ("pandas_inputs", "polars_inputs", "arrow_inputs", "xarray_inputs") or hasattr(cls, "to_dask_array")
+    is_table = is_column or (may_be_frame and kind != "astropy_inputs")  # astropy's columns are arrays, which have masks instead
+    return *(_FOR_TABLES if is_table else _FOR_ARRAYS), "lower" if kinds.tensor_package(cls) else "linear", may_be_frame
 
 
-def table_kind(cls: type) -> int:
-    """Return NO_TABLE, COLUMN or FRAME. An xarray DataArray is no frame, because xarray pools its axes too. The extension caches this."""
-    from .kinds import kind_of
-
-    if kind_of(cls) not in ("pandas_inputs", "polars_inputs", "arrow_inputs", "xarray_inputs"):
-        return NO_TABLE
-    return FRAME if _names_attribute(cls) else COLUMN
-
-
-def _column_count(x: Any) -> int:
-    """Return 0 for what is no frame."""
-    attribute = _names_attribute(type(x))
-    names = getattr(x, attribute) if attribute else ()
-    return len(names) if hasattr(names, "__len__") else 0
+def _column_count(x: Any) -> int | None:
+    """Return the number of columns if x declares it, 0 for a column that is no frame, and otherwise None."""
+    cls = type(x)
+    if hasattr(cls, "columns") or hasattr(cls, "itercols"):
+        return len(x.columns) if not hasattr(cls, "to_dask_array") or x.ndim == 2 else 0
+    if hasattr(cls, "read_next_batch"):
+        return len(x.schema)
+    return 0 if getattr(x, "n_children", None) == 0 else None
 
 
-def _has_missing(result: Any) -> bool:
-    """Return whether a result in host memory has NaN or NaT. Large integers have a mask instead."""
-    values = result.values if isinstance(result, tuple) else result  # type: ignore[attr-defined] # TopK or Grouped
-    if isinstance(values, float):
-        return values != values
-    numpy = sys.modules.get("numpy")
-    if numpy is None:  # then it is an integer, or a vector from an Arrow column
-        return hasattr(values, "tolist") and any(each != each for each in values.tolist())
-    if isinstance(values, numpy.generic):  # comparing it with itself would take as long as a small call
-        item = values.item()
-        return item is None or item != item  # NaT gives None
-    if not isinstance(values, numpy.ndarray):
-        return False
-    return bool(numpy.count_nonzero(values.mask if hasattr(values, "mask") else values != values))
+def checked_frame(x: Any, use: int) -> Any:
+    """Raise ValueError if x is a frame that needs dim. Return x, or its Input if it had to be read, which consumes an Arrow stream."""
+    count = _column_count(x)
+    if count is None and has_numpy():
+        x = importlib.import_module(".adapter", __package__).read(x)
+        count = x.shape[1] if x.is_table else 0
+    elif count == 1 and not hasattr(type(x), "__array__") and kinds.exports_arrow(type(x)):
+        count = 0  # a query's result, which is read as that column
+
+    if (count or 0) > (1 if use == STATISTIC else 0):
+        raise ValueError("dim: is required for a data frame; give dim=0 for each column, dim=1 for each row, or dim=None for all cells")
+    return x
 
 
-def _message(function: str, of_method: bool, of_dim: bool, of_nan: bool) -> str:
-    found = []  # what the function did, the keyword for a table's usual result, and the default
-    if of_method:
-        found.append(("used the lower median", "method='linear'", "method='lower'"))
-    if of_dim and function in _SELECTIONS:
-        name = "axis" if function == "top_k" else "dim"
-        found.append(("ranked each row instead of each column", f"{name}=0", f"{name}=-1"))
-    elif of_dim:
-        found.append(("pooled all columns", "dim=0", "dim=None"))
-    if of_nan and function in _SELECTIONS:
-        found.append(("ranked missing values first", "nan='last'" if function == "rank_window" else "nan='omit'", "nan='greatest'"))
-    elif of_nan:
-        found.append(("propagated missing values", "nan='omit'", "nan='propagate'"))
-    effects, usual, defaults = zip(*found, strict=True)
-    listed = " and ".join(filter(None, (", ".join(effects[:-1]), effects[-1])))
-    return (f"spiraltorch.{function} {listed}. For the usual result of a data frame library, pass {', '.join(usual)}. "
-            f"To keep this one without a warning, pass {', '.join(defaults)}.")
-
-
-def _warn_once(frame: FrameType, level: int, call: tuple[object, ...], message: str) -> None:
-    """Python forgets the lines that have warned at each catch_warnings, which pandas enters all the time. So they are also kept here."""
-    import warnings
-
-    warnings.warn(message, DefaultsWarning, stacklevel=level + 2)
-    if (message, DefaultsWarning, frame.f_lineno) in frame.f_globals.get("__warningregistry__", ()):  # not under the action "always"
-        if len(_shown) >= _MAX_REMEMBERED:
-            _shown.clear()
-        _shown[call] = list(warnings.filters)
-
-
-def warn_of_defaults(function: str, x: object, result: _Result, lacks_method: bool, lacks_dim: bool, lacks_nan: bool,
-                     level: int = 2) -> _Result:
-    """Return the result of a call on the table x, after warning of the arguments that were left out and that matter.
-
-    A call from a module of this package never warns. level is that of the caller's frame: 2 from a public function in Python, 1 from C.
-    """
-    try:
-        while (module := (frame := sys._getframe(level)).f_globals.get("__name__")) in _RELAYS:
-            level += 1
-    except ValueError:  # C has called it, as in a thread of _thread
-        return result
-
-    # This comes first, because a look at the input and the result takes longer than a small call.
-    call = frame.f_code.co_filename, frame.f_lineno, function, lacks_method, lacks_dim, lacks_nan
-    if call in _shown and _shown[call] == sys.modules["warnings"].filters:
-        return result
-
-    # Pooling a single column gives the usual result, but a selection along each row returns all of that column.
-    of_dim = lacks_dim and _column_count(x) >= (1 if function in _SELECTIONS else 2)
-    of_nan = lacks_nan and _has_missing(result)
-    if (lacks_method or of_dim or of_nan) and str(module).partition(".")[0] != "spiraltorch":
-        _warn_once(frame, level, call, _message(function, lacks_method, of_dim, of_nan))
-    return result
+def check_one_column(data: Any) -> None:
+    """Raise ValueError for the Input of a frame with several columns, in a function that has no dim."""
+    if data.is_table and data.shape[1] > 1:
+        raise ValueError(f"{data.name}: the columns of a data frame would be pooled; pass one column, or convert the frame with "
+                         "to_numpy() to take all its cells")

@@ -10,13 +10,14 @@ from typing import Any
 from .. import _engine
 from .._core import units
 from .._core.exports import set_module
+from .._inputs.table_defaults import STATISTIC
 from .._select import datetimes
 
 
 class PartialQuantile:
     """Exact quantiles of partitioned data, in two passes over each part. Requires NumPy.
 
-    q, method, nan: as for quantile.
+    q, method, nan: as for quantile. By default, the missing values of a table's column are skipped, and NaN in an array gives NaN.
 
     A part is a one-dimensional array or a list, and may be empty. Parts with different numeric dtypes are ranked as float64.
 
@@ -32,7 +33,7 @@ class PartialQuantile:
     [499.5, 989.01]
     """
 
-    def __init__(self, q: Any, method: Any = "linear", nan: Any = "propagate") -> None:
+    def __init__(self, q: Any, method: Any = "linear", nan: Any = None) -> None:
         np = importlib.import_module("numpy")
         _engine.quantile(np.zeros(1), q, method=method, nan=nan)  # validates the arguments
         self.q, self.method, self.nan = np.asarray(units.fractions(q), "f8").tolist(), method, nan
@@ -68,7 +69,8 @@ class PartialQuantile:
         array = self._array(data)
         if self.nan == "error" and len(array) > 0:
             _engine.topk(array, 1, nan="error")
-        return dataclasses.replace(self._steps.sketch_of_chunk(array, (0,), self._points).item(), unit=data.unit)
+        nan = _engine.apply_defaults(part, STATISTIC, False, None)[1]
+        return dataclasses.replace(self._steps.sketch_of_chunk(array, (0,), self._points).item(), unit=data.unit, nan=nan)
 
     def bounds(self, samples: Iterable[Any]) -> Any:
         """Combine the samples of all parts into a lower and an upper bound for each quantile.
@@ -78,7 +80,9 @@ class PartialQuantile:
         """
         listed = list(samples)
         filled = [each for each in listed if each.length > 0]
-        if not filled and self.nan == "omit":
+        deciding = [each for each in filled if each.numbers.item() < each.length] or listed  # those with NaN, if there are any
+        default = "omit" if all(each.nan == "omit" for each in deciding) else "propagate"
+        if not filled and (self.nan or default) == "omit":
             filled = [each for each in listed if self._steps.result_dtype(each.values.dtype, self.method).kind not in "iu"][:1]
         if not filled:
             raise ValueError("samples: their parts have no elements to rank")
@@ -89,7 +93,7 @@ class PartialQuantile:
                        for each in filled):
                 raise TypeError(f"samples: are of parts with {' and '.join(sorted(map(str, dtypes)))}; give all one dtype")
             filled = [dataclasses.replace(each, values=each.values.astype("f8")) for each in filled]
-        return self._steps.bounds_of_cells(self._cells(filled), 0, self._points, self.method).item()
+        return dataclasses.replace(self._steps.bounds_of_cells(self._cells(filled), 0, self._points, self.method).item(), nan=default)
 
     def count(self, part: Any, bounds: Any) -> Any:
         """Run the second pass: count the elements of one part below the bounds, and collect those between them.
@@ -110,7 +114,8 @@ class PartialQuantile:
         length = sum(each.region[0] for each in cells)
         if length != bounds.length:
             raise _engine.Error(f"counts: are of {length} elements, and the samples were of {bounds.length}; give one for each part")
-        found = self._steps.quantiles_of_cells(cells, self._cells([bounds]), None, None, (0,), self.method, self.nan, False, False)
+        nan = self.nan or bounds.nan
+        found = self._steps.quantiles_of_cells(cells, self._cells([bounds]), None, None, (0,), self.method, nan, False, False)
         return found if isinstance(self.q, list) else found[0]
 
 

@@ -10,6 +10,7 @@ import numpy as np
 from .. import _engine
 from .._inputs.adapter import read
 from .._inputs.base import Input
+from .._inputs.table_defaults import SELECTION
 from .._inputs.times import NAT, in_unit_of
 from .rows import axes_of, rows_of
 
@@ -35,7 +36,8 @@ def _without_masked(band: Any, mask: Any) -> Any:
 
 def band_compact(x: Any, lower: Any, upper: Any, *dim: Any, **options: Any) -> Any:
     """Nulls, NaT and masked elements are in no band."""
-    data = read(x)
+    along, axis = dim[0] if dim else options.get("dim", ...), options.get("axis", ...)
+    data = read(_engine.apply_defaults(x, SELECTION, along is axis is ..., None)[0])
     if data.is_time:
         ticks = data.array().view("i8")
         band = _engine.band_compact(ticks, max(_tick(data, lower, "lower"), NAT + 1), _tick(data, upper, "upper"), *dim, **options)
@@ -45,6 +47,6 @@ def band_compact(x: Any, lower: Any, upper: Any, *dim: Any, **options: Any) -> A
         band = _engine.band_compact(array, data.scalar(lower, "lower"), data.scalar(upper, "upper"), *dim, **options)
     if data.mask is None:
         return band
-    along = dim[0] if dim else options.get("dim", -1 if data.ndim else None)
-    axis = options.get("axis", ...)
+    if along is ...:
+        along = -1 if data.ndim else None
     return _without_masked(band, rows_of(data.mask, axes_of(along if axis is ... else axis, ..., data.ndim)))

@@ -12,21 +12,24 @@ from .._core import units
 from .._inputs.adapter import as_vector, read_reduced
 from .._inputs.base import Input
 from .._inputs.labels import Alike
+from .._inputs.table_defaults import check_one_column
 from . import datetimes
 from .robust import integer_of
 
 
 def read(chunk: object, name: str) -> Input:
     """A stream has no axes, so the arrangement of a chunk's elements does not matter."""
-    return read_reduced(chunk, True, name)
+    data = read_reduced(chunk, True, name)
+    check_one_column(data)
+    return data
 
 
 class Reader:
-    """Reads the chunks of one pass, whose units and sets of columns must agree."""
+    """Reads the chunks of one pass, whose units and column names must agree."""
 
     def __init__(self, omits_masked: bool = True) -> None:
         self._omits_masked = omits_masked
-        self._units, self._columns = Alike("chunks"), Alike("chunks", (1,), any_order=True)
+        self._units, self._columns = Alike("chunks"), Alike("chunks", (1,))
 
     def input(self, chunk: object, number: int) -> Input:
         data = as_vector(read(chunk, "chunks"))

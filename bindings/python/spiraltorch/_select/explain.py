@@ -7,6 +7,7 @@ import re
 import textwrap
 
 from .. import _engine
+from .._inputs.table_defaults import LEFT_OUT, SELECTION
 
 TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
 if TYPE_CHECKING:
@@ -27,8 +28,9 @@ def explanation(x: Any, k: int, dim: int | None, largest: bool, sorted: bool, na
     """Return the fields of the Plan for a topk call with these arguments."""
     if getattr(x, "requires_grad", False) is True:
         x = x.detach()
-    if axis is not ... and dim == -1:
-        dim = axis
+    x, nan = _engine.apply_defaults(x, SELECTION, dim is axis is LEFT_OUT, nan)
+    if dim is LEFT_OUT:
+        dim = -1 if axis is ... else axis
     found, facts = _engine.explain(x, k, dim, largest, sorted, nan, lengths, None if device == "auto" else device, axis)
     whole = json.loads(found["json"])
     found["predicted_ns"] *= facts["rows"] / max(facts["rows_in_call"], 1)

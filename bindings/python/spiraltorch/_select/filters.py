@@ -5,11 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
-from .. import _engine
 from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
-from .._inputs.table_defaults import PROPAGATE, warn_of_defaults
 
 if TYPE_CHECKING:
     from .._engine import _NanUse
@@ -17,7 +15,7 @@ if TYPE_CHECKING:
 
 def quantile_filter(x: Any, q: float, size: int | Sequence[int] | None = None, *, footprint: Any = None,
                     mode: str | Sequence[str] = "reflect", cval: Any = 0, origin: int | Sequence[int] = 0,
-                    axes: int | Sequence[int] | None = None, nan: _NanUse = PROPAGATE, **unknown: object) -> Any:
+                    axes: int | Sequence[int] | None = None, nan: _NanUse = "propagate", **unknown: object) -> Any:
     """Replace each element by a quantile of the window around it, like scipy.ndimage.percentile_filter with 100 * q.
 
     x: an array of numbers, booleans or times with up to 8 axes. Masked elements are omitted, and nulls count as NaN.
@@ -40,13 +38,12 @@ def quantile_filter(x: Any, q: float, size: int | Sequence[int] | None = None, *
     """
     if unknown:
         check_keywords("quantile_filter", unknown)
-    found = implementation("filter_input")(x, q, size, footprint, mode, cval, origin, axes, nan)
-    return warn_of_defaults("quantile_filter", x, found, False, False, True) if nan is PROPAGATE and _engine.is_table(x) else found
+    return implementation("filter_input")(x, q, size, footprint, mode, cval, origin, axes, nan)
 
 
 def median_filter(x: Any, size: int | Sequence[int] | None = None, *, footprint: Any = None, mode: str | Sequence[str] = "reflect",
                   cval: Any = 0, origin: int | Sequence[int] = 0, axes: int | Sequence[int] | None = None,
-                  nan: _NanUse = PROPAGATE, **unknown: object) -> Any:
+                  nan: _NanUse = "propagate", **unknown: object) -> Any:
     """Replace each element by the median of the window around it, like scipy.ndimage.median_filter.
 
     This is quantile_filter with q=0.5, which documents the arguments. As in SciPy, an even number of elements gives the upper of the
@@ -61,8 +58,7 @@ def median_filter(x: Any, size: int | Sequence[int] | None = None, *, footprint:
     """
     if unknown:
         check_keywords("median_filter", unknown)
-    found = implementation("filter_input")(x, 0.5, size, footprint, mode, cval, origin, axes, nan)
-    return warn_of_defaults("median_filter", x, found, False, False, True) if nan is PROPAGATE and _engine.is_table(x) else found
+    return implementation("filter_input")(x, 0.5, size, footprint, mode, cval, origin, axes, nan)
 
 
 set_module("spiraltorch", median_filter, quantile_filter)

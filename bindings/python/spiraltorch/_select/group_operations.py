@@ -39,18 +39,25 @@ class Rank:
             values = column.restore(values, column.has_nulls and column.nulls_at(indices))
         return (values if column.mask is None else np.ma.MaskedArray(values, indices < 0)), indices
 
-    def without_missing(self, values: Any, indices: Any, axis: int) -> Results:
-        """Complete nan="omit" for what the engine has ranked as integers, but has since become times or floats, or has got a mask."""
-        if self.nan != "omit" or not isinstance(values, np.ndarray):
+    def padded(self, values: Any, indices: Any, axis: int) -> Results:
+        """Pad with NaN or NaT. Complete nan="omit" for what the engine has ranked as integers, but is now times, floats or masked."""
+        if not isinstance(values, np.ndarray) or values.size == 0:
             return values, indices
+        if values.ndim > 8:  # more than the extension takes
+            moved = [np.moveaxis(each, axis, -1) for each in (values, indices)]
+            rows = self.padded(moved[0].reshape(-1, moved[0].shape[-1]), moved[1].reshape(-1, moved[0].shape[-1]), 1)
+            return np.moveaxis(rows[0].reshape(moved[0].shape), -1, axis), np.moveaxis(rows[1].reshape(moved[0].shape), -1, axis)
         if not isinstance(values, np.ma.MaskedArray):
-            return _engine.omit_nan((values, indices), axis)
+            return _engine.omit_nan((values, indices), axis, self.nan == "omit")
+        if self.nan != "omit":
+            _engine.omit_nan((values.data, indices), axis, False)
+            return values, indices
         indices[np.ma.getmaskarray(values)] = -1
         values, indices = _engine.omit_nan((values.data, indices), axis)
         return np.ma.MaskedArray(values, indices < 0), indices
 
     def of_segments(self, values: Any, indices: Any, lengths: NDArray) -> Any:
-        return _engine.TopK(*self.without_missing(values, indices, 1))
+        return _engine.TopK(*self.padded(values, indices, 1))
 
 
 class Reduction:

@@ -87,7 +87,7 @@ def _by_keys(operation: Operation, data: Input, dim: Any, by: object) -> Any:
     results = group_columns.run(operation, data, axis, groups) if column is None else operation.run(column, groups)
 
     if isinstance(operation, Rank):
-        results = operation.without_missing(*results, axis + 1)
+        results = operation.padded(*results, axis + 1)
     return _engine.Grouped(distinct, *results)
 
 
@@ -209,22 +209,16 @@ def _run(operation: Operation, x: Any, dim: Any, offsets: Any, by: Any, options:
     return _by_offsets(operation, _column_of(as_vector(_read_values(x))), offsets)
 
 
-def topk(x: Any, k: Any, dim: Any = ..., largest: Any = True, sorted: Any = True, *, nan: Any = "greatest", axis: Any = ...,
-         offsets: Any = None, by: Any = None, **options: Any) -> Any:
-    dim = either(dim, ..., axis, ("dim", "axis"))
-    return _run(Rank(0, integer_of(k, "k", 0, _RANK_BITS), largest, sorted, nan), x, dim, offsets, by, options)
-
-
-def bottomk(x: Any, k: Any, dim: Any = ..., sorted: Any = True, **options: Any) -> Any:
-    return topk(x, k, dim, False, sorted, **options)
-
-
-def rank_window(x: Any, lo: Any, hi: Any, dim: Any = ..., descending: Any = False, sorted: Any = True, *, nan: Any = "greatest",
-                axis: Any = ..., offsets: Any = None, by: Any = None, **options: Any) -> Any:
-    dim, lo = either(dim, ..., axis, ("dim", "axis")), integer_of(lo, "lo", 0, _RANK_BITS)
-    if nan == "omit":
+def select(x: Any, kind: str, descending: bool, required_ndim: int = 0, *, k: Any = None, lo: Any = 0, hi: Any = None, dim: Any = ...,
+           sorted: Any = True, nan: Any = "greatest", axis: Any = ..., offsets: Any = None, by: Any = None, **options: Any) -> Any:
+    """Like ranks.select, with by or offsets, or for a column of lists."""
+    if kind == "midk":
+        raise TypeError("x: is a column of lists, which midk cannot treat as groups; use rank_window, or convert it to a matrix")
+    lo = integer_of(lo, "lo", 0, _RANK_BITS) if kind == "window" else 0
+    if kind == "window" and nan == "omit":
         raise ValueError("nan: 'omit' is not one of greatest, least, last, error; drop the missing values first")
-    return _run(Rank(lo, integer_of(hi, "hi", lo, _RANK_BITS), descending, sorted, nan), x, dim, offsets, by, options)
+    hi = integer_of(hi, "hi", lo, _RANK_BITS) if kind == "window" else integer_of(k, "k", 0, _RANK_BITS)
+    return _run(Rank(lo, hi, descending, sorted, nan), x, dim if axis is ... else axis, offsets, by, options)
 
 
 def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, nan: Any = "propagate", keepdim: Any = False, axis: Any = ...,

@@ -8,7 +8,7 @@ from .. import _engine
 from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
-from .._inputs.table_defaults import PROPAGATE, warn_of_defaults
+from .._inputs.table_defaults import LEFT_OUT, STATISTIC
 from .robust import named_dim
 
 if TYPE_CHECKING:
@@ -69,9 +69,6 @@ def _rank_container(data: Input, given: Any, name: str, rule: _Rule, by: Any) ->
         data = implementation("as_vector")(data) if axis is None else data
         axis, _, groups = implementation("groups_along")(data, axis, by)
         codes, count = groups.rows, groups.count
-    elif axis is None and data.ndim == 2 and data.is_table and data.shape[1] > 1:
-        raise ValueError("dim: is required for a data frame; give dim=0 to rank each column, as pandas and polars do, or dim=1 to rank "
-                         "each row")
     data.check_units(axis)
     values = _comparable(data)
     if data.mask is not None:
@@ -79,19 +76,21 @@ def _rank_container(data: Input, given: Any, name: str, rule: _Rule, by: Any) ->
     return data.wrap(_rank_array(values, axis, name, *rule, codes, count), "plain")
 
 
-def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min", "max", "dense", "ordinal"] = "average",
-             ascending: bool = True, pct: bool = False, nan: Literal["propagate", "omit", "error", "greatest", "least"] = PROPAGATE,
+def rankdata(x: Any, dim: int | None = LEFT_OUT, *, method: Literal["average", "min", "max", "dense", "ordinal"] = "average",
+             ascending: bool = True, pct: bool = False, nan: Literal["propagate", "omit", "error", "greatest", "least"] | None = None,
              by: Any = None, axis: Any = ..., **unknown: object) -> Any:
     """The rank of each element, from 1, like scipy.stats.rankdata and pandas' rank.
 
     x: as in median. Masked elements are not ranked, and stay masked.
-    dim, or axis: the axis to rank along. None ranks all elements together. A data frame needs it: 0 ranks each column.
+    dim, or axis: the axis to rank along. By default, or with None, all elements are ranked together. A data frame of several
+        columns needs it: 0 ranks each column.
     method: equal values get the mean of their ranks, the lowest or the highest. "dense" is like "min", but leaves no gaps. "ordinal",
         which pandas calls "first", ranks them by position.
     ascending: False gives the largest value rank 1.
     pct: divide by the number of ranked elements, or for "dense", of distinct ones.
     nan: "propagate" makes all ranks NaN if an element is NaN, null or NaT, as SciPy does. "omit" gives NaN only to those elements, as
-        pandas does. "greatest" and "least" rank them as one value above or below all others. "error" raises Error.
+        pandas does. "greatest" and "least" rank them as one value above or below all others. "error" raises Error. The default is "omit"
+        for a table, and otherwise "propagate".
     by: keys, as in quantile. Each element is ranked among those with the same key, and the ranks stay in the order of x.
 
     Returns float64 in an array of x's library and shape, even if dim is None. It has no gradient. Raises ValueError or TypeError for an
@@ -105,18 +104,17 @@ def rankdata(x: Any, dim: int | None = None, *, method: Literal["average", "min"
     """
     if unknown:
         check_keywords("rankdata", unknown)
+    x, policy = _engine.apply_defaults(x, STATISTIC, dim is axis is LEFT_OUT and by is None, nan)
     given, name = named_dim(dim, axis)
-    rule = method, not ascending, pct, nan
+    rule = method, not ascending, pct, policy
     if by is None and _engine.is_plain(x):
         return _engine.rank_elements(x, given, name, *rule)
     values = _engine.read_values(x) if by is None else None
     if by is not None and (keyed := _engine.read_keyed(x, by)):
-        ranks = _engine.rank_elements(keyed[0], given, name, *rule, *keyed[1:])
-    elif values is not None and hasattr(values, "dtype") and values.dtype.kind in "fiu" and (values.ndim == 1 or type(given) is int):
-        ranks = _rank_array(values, given, name, *rule)
-    else:
-        ranks = _rank_container(implementation("read_values")(x), given, name, rule, by)
-    return warn_of_defaults("rankdata", x, ranks, False, False, True) if nan is PROPAGATE and _engine.is_table(x) else ranks
+        return _engine.rank_elements(keyed[0], given, name, *rule, *keyed[1:])
+    if values is not None and hasattr(values, "dtype") and values.dtype.kind in "fiu" and (values.ndim == 1 or type(given) is int):
+        return _rank_array(values, given, name, *rule)
+    return _rank_container(implementation("read_values")(x), given, name, rule, by)
 
 
 set_module("spiraltorch", rankdata)

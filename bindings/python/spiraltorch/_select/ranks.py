@@ -24,14 +24,6 @@ def _of_array(array: Any, kind: str, descending: bool, required_ndim: int, **opt
     return _engine.midk(array, **options) if kind == "midk" else _engine.topk(array, largest=descending, **options)
 
 
-def _of_groups(data: Input, kind: str, descending: bool, **options: Any) -> Any:
-    if kind == "midk":
-        raise TypeError("x: is a column of lists, which midk cannot treat as groups; use rank_window, or convert it to a matrix")
-    if kind == "window":
-        return groups.rank_window(data, descending=descending, **options)
-    return groups.topk(data, largest=descending, **options)
-
-
 def _of_column(data: Input, kind: str, descending: bool, options: dict[str, Any]) -> Any:
     """Select from a 1-D input with chunks or nulls without converting all of it. Return None if that is not needed or not possible."""
     column = data.column()
@@ -48,7 +40,7 @@ def _of_column(data: Input, kind: str, descending: bool, options: dict[str, Any]
         return _engine.column_topk(column.storage(), int(end), descending, is_sorted, nan, data)
     if column.fits_floats():
         return None
-    return _engine.TopK(*(part[0] for part in _of_groups(data, kind, descending, **options, offsets=[0, column.length])))
+    return _engine.TopK(*(part[0] for part in groups.select(data, kind, descending, **options, offsets=[0, column.length])))
 
 
 def select(x: Any, kind: str, descending: bool, required_ndim: int, **options: Any) -> Any:
@@ -58,7 +50,7 @@ def select(x: Any, kind: str, descending: bool, required_ndim: int, **options: A
     dim = options.get("axis", options.get("dim", -1))
     data = read_reduced(x, dim is None, dim=dim)
     if data.is_list and not required_ndim:
-        return _of_groups(data, kind, descending, **options)
+        return groups.select(data, kind, descending, **options)
     if options.get("lengths") is not None:
         options["lengths"] = read_lengths(data, options["lengths"], axes_of(dim, ..., data.ndim))
     run = functools.partial(_of_array, kind=kind, descending=descending, required_ndim=required_ndim)
@@ -83,7 +75,7 @@ def _read_part(number: int, pair: Any) -> tuple[Input, Input]:
     return values, indices
 
 
-def merge(parts: Sequence[Any], k: int, largest: bool, is_sorted: bool, nan: Any, offsets: Any) -> Any:
+def merge(parts: Sequence[Any], k: int, largest: Any, is_sorted: bool, nan: Any, offsets: Any) -> Any:
     """Merge selections. Their units, and the labels of all axes but the last, must agree. Masked values are skipped."""
     inputs = [_read_part(number, pair) for number, pair in enumerate(parts)]
     alike, pairs = Alike("parts", range(inputs[0][0].ndim - 1)), []
@@ -93,8 +85,8 @@ def merge(parts: Sequence[Any], k: int, largest: bool, is_sorted: bool, nan: Any
         if values.mask is not None and values.shape == indices.shape:
             positions = np.where(values.mask, -1, indices.values)
         pairs.append((values.for_selection(values.array()), positions))
-    run = datetimes.merge if any(values.is_time for values, _ in inputs) else _engine.merge
-    found = run(pairs, k, largest, sorted=is_sorted, nan=nan or "greatest", offsets=offsets)
+    merge_pairs = datetimes.merge if any(values.is_time for values, _ in inputs) else _engine.merge
+    found = merge_pairs(pairs, k, largest, sorted=is_sorted, nan=nan, offsets=offsets)
     if all(values.mask is None for values, _ in inputs):
         return found
     return _engine.TopK(np.ma.MaskedArray(found.values, found.indices < 0), found.indices)

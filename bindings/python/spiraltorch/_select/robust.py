@@ -14,7 +14,7 @@ from .._core import units
 from .._core.exports import set_module
 from .._core.keywords import check_keywords
 from .._inputs.entry import implementation
-from .._inputs.table_defaults import ALL_AXES, PROPAGATE, warn_of_defaults
+from .._inputs.table_defaults import LEFT_OUT, STATISTIC
 from .._results.labels import attach
 
 if TYPE_CHECKING:
@@ -40,6 +40,7 @@ def _keeps(keepdim: bool, keepdims: Any) -> bool:
 
 def named_dim(dim: Any, axis: Any) -> tuple[Any, str]:
     """Return either dim (PyTorch's name) or axis (NumPy's), and its name."""
+    dim = None if dim is LEFT_OUT else dim
     if dim is not None and axis is not ...:
         raise TypeError("axis: is another name for dim; give one of them")
     return (dim, "dim") if axis is ... else (axis, "axis")
@@ -87,7 +88,7 @@ def interpolates(method: _Method) -> bool:
 def _spread(statistic: tuple[Any, ...], x: Any, dim: Any, axis: Any, keepdim: bool, keepdims: Any, by: Any) -> Any:
     """statistic has the fields of spreads.Statistic."""
     keepdim = bool(keepdim) if keepdims is ... else _keeps(keepdim, keepdims)
-    given, dim = dim, None if dim is ALL_AXES else dim
+    dim = None if dim is LEFT_OUT else dim
     if statistic[1] not in ("propagate", "omit", "error"):
         raise ValueError(f"nan: expected 'propagate', 'omit' or 'error', got {statistic[1]!r}")
     found = _engine.robust_statistic(x, statistic, *named_dim(dim, axis), keepdim, by) if by is None or axis is ... else None
@@ -95,14 +96,11 @@ def _spread(statistic: tuple[Any, ...], x: Any, dim: Any, axis: Any, keepdim: bo
         found = implementation("spread_of")(statistic, x, dim, axis, keepdim, by)
     if by is not None:
         attach(found, False, None, dim if axis is ... else axis, x, by)
-    if not _engine.is_table(x):
-        return found
-    left_out = False, given is ALL_AXES and axis is ... and by is None, statistic[1] is PROPAGATE
-    return warn_of_defaults(statistic[0], x, found, *left_out, level=3) if _engine.may_warn(x, found, *left_out) else found
+    return found
 
 
-def mad(x: Any, dim: int | Sequence[int] | None = ALL_AXES, keepdim: bool = False, *, scale: float | Literal["normal"] = 1.0,
-        nan: _NanUse = PROPAGATE, axis: Any = ..., keepdims: Any = ..., by: Any = None, **unknown: object) -> Any:
+def mad(x: Any, dim: int | Sequence[int] | None = LEFT_OUT, keepdim: bool = False, *, scale: float | Literal["normal"] = 1.0,
+        nan: _NanUse | None = None, axis: Any = ..., keepdims: Any = ..., by: Any = None, **unknown: object) -> Any:
     """The median absolute deviation from the median, like scipy.stats.median_abs_deviation.
 
     x, dim (or axis), keepdim (or keepdims), nan, by: as in quantile. By default, all elements count, where SciPy takes axis 0. Both medians
@@ -118,12 +116,13 @@ def mad(x: Any, dim: int | Sequence[int] | None = ALL_AXES, keepdim: bool = Fals
     """
     if unknown:
         check_keywords("mad", unknown)
+    x, nan = _engine.apply_defaults(x, STATISTIC, dim is axis is LEFT_OUT and by is None, nan)
     statistic = "mad", nan, "linear", (0.5, 0.5), False, 0.0, divisor_of(scale, NORMAL_MAD)
     return _spread(statistic, x, dim, axis, keepdim, keepdims, by)
 
 
-def iqr(x: Any, dim: int | Sequence[int] | None = ALL_AXES, keepdim: bool = False, *, q: Sequence[float] = (0.25, 0.75),
-        scale: float | Literal["normal"] = 1.0, method: _Method = "linear", nan: _NanUse = PROPAGATE, axis: Any = ...,
+def iqr(x: Any, dim: int | Sequence[int] | None = LEFT_OUT, keepdim: bool = False, *, q: Sequence[float] = (0.25, 0.75),
+        scale: float | Literal["normal"] = 1.0, method: _Method = "linear", nan: _NanUse | None = None, axis: Any = ...,
         keepdims: Any = ..., by: Any = None, **unknown: object) -> Any:
     """The interquartile range, or the distance between two other quantiles, like scipy.stats.iqr.
 
@@ -146,6 +145,7 @@ def iqr(x: Any, dim: int | Sequence[int] | None = ALL_AXES, keepdim: bool = Fals
             low, high = map(float, units.fractions((low, high)))
     except (TypeError, ValueError):
         raise ValueError(f"q: expected two quantiles, such as (0.25, 0.75), got {q!r}") from None
+    x, nan = _engine.apply_defaults(x, STATISTIC, dim is axis is LEFT_OUT and by is None, nan)
     statistic = "iqr", nan, method, (low, high) if low < high else (high, low), False, 0.0, divisor_of(scale, NORMAL_IQR)
     return _spread(statistic, x, dim, axis, keepdim, keepdims, by)
 
@@ -174,7 +174,7 @@ def _is_second(value: str, name: str, words: tuple[str, str]) -> bool:
     return value == words[1]
 
 
-def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = ALL_AXES, *, sigma_lower: float | None = None,
+def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = LEFT_OUT, *, sigma_lower: float | None = None,
                sigma_upper: float | None = None, maxiters: int | None = 5, cenfunc: Literal["median", "mean"] = "median",
                stdfunc: Literal["std", "mad_std"] = "std", keepdim: bool = False, axis: Any = ..., keepdims: Any = ...,
                by: Any = None, nan: Literal["omit"] = "omit", **unknown: object) -> Clipped:
@@ -202,7 +202,8 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = ALL
         check_keywords("sigma_clip", unknown)
     if nan != "omit":
         raise only_omit(nan)
-    given, dim = dim, None if dim is ALL_AXES else dim
+    x, _ = _engine.apply_defaults(x, STATISTIC, dim is axis is LEFT_OUT and by is None, nan)
+    dim = None if dim is LEFT_OUT else dim
     sigma = _sigma(sigma, "sigma")
     # The fields of clipping.Rule, whose module imports NumPy.
     rule = (sigma if sigma_lower is None else _sigma(sigma_lower, "sigma_lower"),
@@ -216,8 +217,6 @@ def sigma_clip(x: Any, sigma: float = 3.0, dim: int | Sequence[int] | None = ALL
     clipped = Clipped._make(found[:3] if found else implementation("clip_input")(x, dim, axis, keepdim, rule, by))
     if by is not None:
         clipped.upper._st_labels = attach(clipped.lower, False, None, dim if axis is ... else axis, x, by)._st_labels
-    elif given is ALL_AXES and axis is ... and _engine.is_table(x):
-        warn_of_defaults("sigma_clip", x, clipped, False, True, False)
     return clipped
 
 

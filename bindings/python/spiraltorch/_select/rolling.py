@@ -84,7 +84,7 @@ def _listed(windows: _Windows) -> dict[str, Any]:
     if any(each.size and each.dtype.kind not in "iu" for each in bounds):
         raise TypeError(f"window: starts and ends must be integers, got {bounds[0].dtype} and {bounds[1].dtype}")
     inputs[0].name, inputs[1].name = "window[0]", "window[1]"
-    check_labels(inputs[0], inputs[1], (0,), allow_unrelated=True)
+    check_labels(inputs[0], inputs[1], (0,))
     starts, ends = (np.require(each, "i8", ["C", "A"]) for each in bounds)
     return {"starts": starts, "ends": ends, "min_count": _min_count(windows)}
 

@@ -57,7 +57,7 @@ def read_lengths(data: Input, lengths: Any, axes: tuple[int, ...]) -> Any:
     if isinstance(lengths, (list, tuple)):
         return lengths
     given = read(lengths, "lengths")
-    check_labels(data, given, [axis for axis in range(data.ndim) if axis not in axes], allow_unrelated=True)
+    check_labels(data, given, [axis for axis in range(data.ndim) if axis not in axes])
     return given.complete()
 
 

@@ -5,11 +5,13 @@ from __future__ import annotations
 import array
 import importlib
 import itertools
+import math
 
 from .. import _engine
 from .._core import units
 from .._core.exports import set_module
 from .._inputs.entry import has_numpy
+from .._inputs.table_defaults import STATISTIC, check_one_column
 from .._search.inputs import as_array
 
 TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
@@ -57,15 +59,17 @@ class QuantileSketch:
     def add(self, x: Any) -> None:
         """Add a number, an iterable of numbers, or all elements of an array of any shape that topk accepts.
 
-        NaNs and infinities are counted too. Raises TypeError for non-numeric input, times and masked elements, and ValueError for a
-        quantity whose unit is not that of earlier ones. After any error or Ctrl-C, the sketch is unchanged.
+        A table's missing values are skipped. Other NaNs, and infinities, are counted. Raises TypeError for non-numeric input, times and
+        masked elements, and ValueError for a data frame of several columns, or a quantity whose unit is not that of earlier ones. After any
+        error or Ctrl-C, the sketch is unchanged.
         """
         if isinstance(x, (float, int)):
             _engine.sketch_add(self._sketch, x)
             return
-        numbers, unit = _numbers(x)
+        is_table = _engine.apply_defaults(x, STATISTIC, False, None)[1] == "omit"
+        numbers, unit = _numbers(x, is_table)
         self._check_unit(unit, "x")
-        _engine.sketch_add(self._sketch, numbers)
+        _engine.sketch_add(self._sketch, _without_nan(numbers) if is_table else numbers)
         if unit is not None:
             self._unit = unit
 
@@ -86,7 +90,7 @@ class QuantileSketch:
     def quantile(self, q: Any, *, method: _Method = "linear", nan: _NanUse = "propagate") -> Any:
         """Estimate spiraltorch.quantile of all added elements, as float64, within the relative error.
 
-        q, method, nan: as for spiraltorch.quantile.
+        q, method, nan: as for spiraltorch.quantile. nan applies to the NaNs that were counted.
 
         The minimum, the maximum, zeros and infinities are exact. When interpolating between a negative and a positive element, the error is
         relative to the larger magnitude.
@@ -125,6 +129,12 @@ def _may_hide_something(items: Any) -> bool:
     return bool(types) and any(map(importlib.import_module("spiraltorch._core.wrappers").may_hide_something, types))
 
 
+def _without_nan(numbers: Any) -> object:
+    is_empty = 0 in getattr(numbers, "shape", ())
+    least = 0 if is_empty else _engine.quantile(numbers, 0.0, None, method="lower", nan="propagate", device="cpu")
+    return numbers if least == least else _engine.band_compact(numbers, -math.inf, math.inf, None, device="cpu").values
+
+
 def _non_numeric(error: TypeError) -> TypeError:
     return TypeError(f"x: has a non-numeric element ({error}); add arrays one at a time")
 
@@ -143,14 +153,15 @@ def _numbers_of_iterator(items: Iterator[Any]) -> tuple[object, object]:
     return numbers, unit
 
 
-def _numbers(x: Any) -> tuple[object, object]:
+def _numbers(x: Any, is_table: bool) -> tuple[object, object]:
     """Return an array that the engine reads, and its unit or None."""
     if isinstance(x, (str, bytes, bytearray)):
         raise TypeError("x: is text or bytes; give numbers, or read a serialized sketch with from_bytes and merge it")
     is_plain = _engine.is_plain(x)
     if is_plain and (hasattr(x, "__dlpack__") or isinstance(x, (array.array, memoryview)) or not hasattr(x, "__iter__")):
         return x._elements() if hasattr(x, "_elements") else x, None
-    if isinstance(x, (list, tuple)) and getattr(floats := _engine.read_values(x), "dtype", None) == "float64":
+    floats: Any = _engine.read_values(x) if is_table or isinstance(x, (list, tuple)) else None  # which have no unit if C reads them
+    if getattr(floats, "dtype", None) == "float64" and (floats.ndim == 1 or not is_table):
         return floats, None
     if is_plain:
         return _numbers_of_iterator(iter(x))
@@ -161,8 +172,9 @@ def _numbers(x: Any) -> tuple[object, object]:
             if not has_numpy():
                 raise _non_numeric(error) from None
     if not has_numpy():
-        return x, None
+        return x if floats is None else floats, None
     data = importlib.import_module("spiraltorch._inputs.adapter").read_reduced(x, True)
+    check_one_column(data)
     return data.unmasked(), data.unit
 
 

@@ -8,7 +8,7 @@ import sys
 
 from .. import _engine
 from .._inputs.entry import has_numpy
-from .._inputs.table_defaults import PROPAGATE, warn_of_defaults
+from .._inputs.table_defaults import SELECTION, STATISTIC
 
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
@@ -39,8 +39,11 @@ def _arrays(chunks: Iterable[Any], omits_masked: bool) -> Iterator[Any]:
             yield reader.array(chunk, number)
 
 
-def _peeked(chunks: Iterable[Any]) -> tuple[Any, Iterator[Any]]:
-    """Return the Input of the first chunk, and all chunks. A plain chunk gives None, but for NumPy's integers, which nulls may follow."""
+def _peeked(chunks: Iterable[Any], use: int, nan: Any) -> tuple[Any, Iterator[Any], Any]:
+    """Return the Input of the first chunk, all chunks, and nan, whose default is that of the first chunk.
+
+    A plain chunk has None as its Input, but for NumPy's integers, which nulls may follow.
+    """
     rest = iter(chunks)
     head = list(itertools.islice(rest, 1))
     first = None
@@ -48,27 +51,21 @@ def _peeked(chunks: Iterable[Any]) -> tuple[Any, Iterator[Any]]:
         first = head[0] = _for_containers().read(head[0], "chunks")
     elif head and type(head[0]) is getattr(sys.modules.get("numpy"), "ndarray", None) and head[0].dtype.kind in "iu":
         first = _for_containers().read(head[0], "chunks")
-    return first, itertools.chain(iter(head), rest)
+    source = first.source if first is not None else next(iter(head), None)
+    return first, itertools.chain(iter(head), rest), _engine.apply_defaults(source, use, False, nan)[1]
 
 
 def _has_integers(first: Any) -> bool:
     return first is not None and first.dtype.kind in "iu"
 
 
-def _is_table(first: Any) -> bool:
-    return first is not None and _engine.is_table(first.source)
-
-
-def stream_topk(chunks: Iterable[Any], k: int, largest: bool = True, sorted: bool = True, *, nan: Any = ...) -> Any:
-    first, chunks = _peeked(chunks)
-    rule: Any = "greatest" if nan is ... else nan
+def stream_topk(chunks: Iterable[Any], k: int, largest: bool = True, sorted: bool = True, *, nan: Any = None) -> Any:
+    first, chunks, nan = _peeked(chunks, SELECTION, nan)
     if first is not None and (first.is_time or first.mask is not None):
-        found = _for_containers().topk_by_merging(chunks, k, largest, sorted, rule)
-    elif _has_integers(first):
-        found = _for_integers().topk(first, chunks, k, largest, sorted, rule)
-    else:
-        found = _engine.plain_stream_topk(_arrays(chunks, False), k, largest, sorted, nan=rule)
-    return warn_of_defaults("stream_topk", None, found, False, False, True) if nan is ... and largest and _is_table(first) else found
+        return _for_containers().topk_by_merging(chunks, k, largest, sorted, nan)
+    if _has_integers(first):
+        return _for_integers().topk(first, chunks, k, largest, sorted, nan)
+    return _engine.plain_stream_topk(_arrays(chunks, False), k, largest, sorted, nan=nan)
 
 
 def _is_one_array(chunks: Any) -> bool:
@@ -96,20 +93,18 @@ def _opener(chunks: Any) -> Callable[[], Iterable[Any]]:
     return lambda: whole
 
 
-def stream_quantile(chunks: Any, q: Any, *, method: Any = "linear", nan: Any = PROPAGATE) -> Any:
+def stream_quantile(chunks: Any, q: Any, *, method: Any = "linear", nan: Any = None) -> Any:
     if _is_one_array(chunks) and _engine.is_plain(chunks):  # in a list, which the engine may read in place
         return _engine.plain_stream_quantile([chunks], q, method=method, nan=nan)
     reopen = _opener(chunks)
-    first, opened = _peeked(reopen())
+    first, opened, nan = _peeked(reopen(), STATISTIC, nan)
     unused = [opened]
 
     def next_pass() -> Iterable[Any]:
         return unused.pop() if unused else reopen()
 
     if first is not None and first.is_time:
-        found = _for_containers().time_quantiles(next_pass, q, method, nan)
-    elif _has_integers(first):
-        found = _for_integers().quantiles(first, next_pass, q, method, nan)
-    else:
-        found = _engine.plain_stream_quantile(lambda: _arrays(next_pass(), True), q, method=method, nan=nan)
-    return warn_of_defaults("stream_quantile", None, found, False, False, True) if nan is PROPAGATE and _is_table(first) else found
+        return _for_containers().time_quantiles(next_pass, q, method, nan)
+    if _has_integers(first):
+        return _for_integers().quantiles(first, next_pass, q, method, nan)
+    return _engine.plain_stream_quantile(lambda: _arrays(next_pass(), True), q, method=method, nan=nan)

@@ -23,7 +23,7 @@ def read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) -
     given = read(weights, "weights")
     given = as_vector(given) if len(axes) == 1 and given.shape != data.shape else given
     along = named if isinstance(named, (tuple, list)) else axes
-    check_labels(data, given, range(data.ndim) if given.shape == data.shape else along, allow_unrelated=True)
+    check_labels(data, given, range(data.ndim) if given.shape == data.shape else along)
     numbers = given.complete()
     if numbers.dtype.kind not in "fiub" and numbers.dtype.name != "bfloat16":
         raise TypeError(f"weights: has elements of {numbers.dtype}; give numbers, and 0 for missing values")

@@ -262,19 +262,18 @@ def mv(x: Tensor, vec: Tensor, *, out: typing.Any = ...) -> Tensor: ...
 def mvlgamma(x: Tensor, p: builtins.int, *, out: typing.Any = ...) -> Tensor: ...
 def nan_to_num(x: Tensor, nan: Number | None = ..., posinf: Number | None = ..., neginf: Number | None = ..., *, out: typing.Any = ...) -> Tensor: ...
 def nanmean(x: Tensor, dim: Dims = ..., keepdim: builtins.bool = ..., *, dtype: DTypeLike = ..., out: typing.Any = ...) -> Tensor: ...
-def nanmedian(x: typing.Any, dim: builtins.int | None = ..., keepdim: builtins.bool = ..., *, interpolation: builtins.str = ..., method: builtins.str | None = ..., out: typing.Any = ...) -> typing.Any:
+def nanmedian(x: typing.Any, dim: builtins.int | None = ..., keepdim: builtins.bool = ..., *, interpolation: builtins.str | None = ..., method: builtins.str | None = ..., out: typing.Any = ...) -> typing.Any:
     """Return the median of the elements that are not NaN. See ``Tensor.median``.
 
-    A NumPy array of numbers counts as a tensor, so with `dim` it gives values and indices, and a warning. Any other container gives what
-    ``spiraltorch.median(x, dim, keepdim, nan="omit")`` does. ``spiraltorch.numpy.nanmedian`` has NumPy's results.
     With another `method` (or `interpolation`) than "lower", this is ``nanquantile(x, 0.5)``, which has no indices.
+    Any other input than a Tensor gives what ``spiraltorch.median`` does with ``nan="omit"``.
     """
 def nanquantile(x: typing.Any, q: typing.Any, dim: builtins.int | None = ..., keepdim: builtins.bool = ..., *, interpolation: builtins.str = ..., method: builtins.str | None = ..., out: typing.Any = ...) -> typing.Any:
     """Return the quantiles `q` of the elements that are not NaN.
 
     `interpolation` is "linear", "lower", "higher", "midpoint" or "nearest". For a vector `q`, the result has a new first axis.
     `method` is the same, and takes all methods of ``spiraltorch.quantile``.
-    A NumPy array of numbers counts as a tensor. Any other container gives what ``spiraltorch.quantile`` does with ``nan="omit"``.
+    Any other input than a Tensor gives what ``spiraltorch.quantile`` does with ``nan="omit"``.
     """
 def nansum(x: Tensor, dim: Dims = ..., keepdim: builtins.bool = ..., *, dtype: DTypeLike = ..., out: typing.Any = ...) -> Tensor: ...
 def narrow(self: Tensor, dim: builtins.int, start: builtins.int | Tensor, length: builtins.int, *, out: typing.Any = ...) -> Tensor: ...

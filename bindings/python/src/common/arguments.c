@@ -160,7 +160,7 @@ int st_py_read_device(PyObject *value, const char **device) {
 
 int st_py_read_alias(PyObject **value, const char **name, PyObject *other, const char *other_name) {
     if (other == NULL || other == Py_Ellipsis) return 0;
-    const int same = *value == NULL ? 1 : PyObject_RichCompareBool(*value, other, Py_EQ);
+    const int same = *value == NULL || *value == Py_Ellipsis ? 1 : PyObject_RichCompareBool(*value, other, Py_EQ);
     if (same == 0) PyErr_Format(PyExc_ValueError, "%s: %R, but %s is %R: they are aliases; give one", other_name, other, *name, *value);
     *value = other;
     *name = other_name;

@@ -8,9 +8,4 @@
 
 extern PyMethodDef st_py_group_functions[], st_py_key_functions[];
 
-/* Whether offsets= or by= is given. Each may be NULL. */
-static inline int st_py_has_groups(const PyObject *offsets, const PyObject *by) {
-    return (offsets != NULL && offsets != Py_None) || (by != NULL && by != Py_None);
-}
-
 #endif

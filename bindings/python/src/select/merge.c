@@ -2,6 +2,7 @@
 /* merge.c - spiraltorch.merge: makes the (values, indices) pairs C-contiguous, and merges them row by row. */
 #include "select/merge.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/failing.h"
+#include "common/narrow.h"
 #include "select/omission.h"
 
 enum { VALUES = 0, INDICES = 1, PAIR = 2 };
@@ -35,7 +37,8 @@ typedef struct merging {
     const void **values;
     const int64_t **indices;
     int omits_nan;
-    int is_on_gpu; /* 1 if importing an array failed because it is on a GPU */
+    int lacks_largest, lacks_nan; /* the caller has left them out, so the parts must agree with their defaults */
+    int is_on_gpu;                /* 1 if importing an array failed because it is on a GPU */
 } merging;
 
 /* ---- reading the parts --------------------------------------------------------------------------------------------------- */
@@ -106,7 +109,7 @@ static int read_parts(st_py_state *state, merging *made, PyObject *pairs) {
 
 /* Parses the argument `offsets`, which gives the position of each part's first element in the whole data. */
 static int read_offsets(merging *made, PyObject *given) {
-    if (given == NULL || given == Py_None) return 0;
+    if (given == Py_None) return 0;
     PyObject *offsets = PyLong_Check(given) ? PyErr_Format(PyExc_TypeError, "offsets: give one for each part") : PySequence_List(given);
     const Py_ssize_t count = offsets == NULL ? -1 : PyList_Size(offsets);
     int failed = count < 0;
@@ -182,6 +185,79 @@ static st_status report_nan_row(int64_t row) {
     return st_backend_fail(ST_E_NAN, text);
 }
 
+/* What the rows of a part show of how they were selected. Padding is ignored. */
+typedef struct part_order {
+    int rises, falls;                    /* from one number to the next */
+    int has_nan_after, has_nan_before;   /* a number */
+    int is_shuffled, is_shuffled_at_nan; /* the indices of a row do not ascend; and that row has NaN after a number */
+} part_order;
+
+static const char *data_of(const part *from, int which) { return from->copies[which] ? from->copies[which] : from->arrays[which].data; }
+
+static void note_row(st_dtype dtype, int64_t width, const char *values, const int64_t *indices, part_order *order) {
+    const int64_t size = st_dtype_size(dtype);
+    int64_t last_index = -1;
+    double last_number = NAN;
+    int has_nan = 0, has_nan_after = 0, is_shuffled = 0;
+    for (int64_t i = 0; i < width; i++) {
+        if (indices[i] < 0) continue;
+        const double value = st_py_load(dtype, values + i * size);
+        is_shuffled |= indices[i] < last_index;
+        last_index = indices[i];
+        if (isnan(value)) {
+            has_nan = 1;
+            has_nan_after |= !isnan(last_number);
+            continue;
+        }
+        order->rises |= value > last_number;
+        order->falls |= value < last_number;
+        order->has_nan_before |= has_nan;
+        last_number = value;
+    }
+    order->has_nan_after |= has_nan_after;
+    order->is_shuffled |= is_shuffled;
+    order->is_shuffled_at_nan |= is_shuffled && has_nan_after;
+}
+
+/* A quick look, which also counts padding, and does not read floats of 16 bits. */
+static int may_have_nan(const merging *made) {
+    const st_dtype dtype = made->request.dtype;
+    int found = dtype == ST_F16 || dtype == ST_BF16;
+    for (int32_t i = 0; i < made->request.parts && !found; i++) {
+        const void *values = data_of(&made->parts[i], VALUES);
+        const int64_t count = made->rows * made->widths[i];
+        for (int64_t j = 0; dtype == ST_F32 && j < count; j++) found |= isnan(((const float *)values)[j]) != 0;
+        for (int64_t j = 0; dtype == ST_F64 && j < count; j++) found |= isnan(((const double *)values)[j]) != 0;
+    }
+    return found;
+}
+
+/*
+ * Refuses parts that were selected with another `largest` or `nan` than the defaults. An unsorted top-k is in index order, and may have
+ * any values. So NaN after a number in such a row counts only if the merge is sorted, and all rows are sorted with NaN last.
+ */
+static st_status check_order(const merging *made) {
+    const int checks_nan = made->lacks_nan && made->request.descending && may_have_nan(made);
+    const int64_t size = st_dtype_size(made->request.dtype);
+    int has_nan_last = 0, has_nan_after = 0, are_sorted = made->request.order == ST_SORTED;
+    for (int32_t i = 0; i < made->request.parts && (checks_nan || made->lacks_largest); i++) {
+        const char *values = data_of(&made->parts[i], VALUES);
+        const int64_t *indices = (const void *)data_of(&made->parts[i], INDICES), width = made->widths[i];
+        part_order order = {0};
+        for (int64_t row = 0; row < made->rows && width > 1 && (checks_nan || !order.falls); row++)
+            note_row(made->request.dtype, width, values + row * width * size, indices + row * width, &order);
+        if (made->lacks_largest && order.rises && !order.falls && order.is_shuffled)
+            return st_backend_fail(ST_E_ARGUMENT, "largest: is required, because the values of a part ascend, as those of nearest and "
+                                                  "bottomk do; pass largest=False for the smallest, or largest=True");
+        has_nan_last |= order.is_shuffled_at_nan;
+        has_nan_after |= order.has_nan_after;
+        are_sorted &= !order.rises && !order.has_nan_before;
+    }
+    if (!checks_nan || !(has_nan_last || (has_nan_after && are_sorted))) return ST_OK;
+    return st_backend_fail(ST_E_ARGUMENT, "nan: is required, because a part has NaN after its numbers, as the top-k of a column has; pass "
+                                          "nan='last' to keep it there, or nan='greatest' to rank it first");
+}
+
 static st_status merge_rows(st_context *engine, merging *made, char *values, int64_t *indices) {
     const int64_t size = st_dtype_size(made->request.dtype), k = made->request.k;
     st_status status = ST_OK;
@@ -190,14 +266,11 @@ static st_status merge_rows(st_context *engine, merging *made, char *values, int
         made->widths[i] = from->arrays[VALUES].shape[from->arrays[VALUES].dims - 1];
         for (int which = VALUES; which < PAIR && status == ST_OK; which++) status = pack(from, which, made->rows * made->widths[i]);
     }
+    if (status == ST_OK) status = check_order(made);
     for (int64_t row = 0; row < made->rows && status == ST_OK; row++) {
         for (int32_t i = 0; i < made->request.parts; i++) {
-            const part *from = &made->parts[i];
-            const char *data[PAIR];
-            for (int which = VALUES; which < PAIR; which++)
-                data[which] = from->copies[which] ? from->copies[which] : from->arrays[which].data;
-            made->values[i] = data[VALUES] + row * made->widths[i] * size;
-            made->indices[i] = (const int64_t *)(const void *)data[INDICES] + row * made->widths[i];
+            made->values[i] = data_of(&made->parts[i], VALUES) + row * made->widths[i] * size;
+            made->indices[i] = (const int64_t *)(const void *)data_of(&made->parts[i], INDICES) + row * made->widths[i];
         }
         status = st_rank_merge(engine, &made->request, values + row * k * size, indices + row * k);
         if (status == ST_E_NAN) status = report_nan_row(row);
@@ -234,6 +307,7 @@ static PyObject *answer(st_py_state *state, merging *made) {
                            st_py_outcome_make(state, like, ST_I64, like->dims, shape, &indices) == 0 &&
                            run(state, made, &values, &indices) == 0;
     if (are_filled && made->omits_nan) st_py_omit_nan(&values.array, &indices.array, like->dims - 1, 0);
+    if (are_filled && like->library == ST_PY_NUMPY) st_py_pad(&values.array, &indices.array, like->dims - 1);
     return st_py_outcomes_close(state, like, state->topk, are_filled, (st_py_outcome *[]){&values, &indices, NULL});
 }
 
@@ -254,11 +328,14 @@ static int are_plain_pairs(st_py_state *state, PyObject *pairs) {
 PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     static char *names[] = {"parts", "k", "largest", "sorted", "nan", "offsets", NULL};
     st_py_state *state = st_py_state_of(module);
-    PyObject *given, *k, *nan = NULL, *offsets = NULL, *result = NULL;
-    int is_largest = 1, is_sorted = 1;
+    PyObject *given, *k, *largest = Py_None, *nan = Py_None, *offsets = Py_None, *result = NULL;
+    int is_largest, is_sorted = 1;
     merging made = {.request = {.struct_size = sizeof made.request}};
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|ppO$O:merge", names, &given, &k, &is_largest, &is_sorted, &nan, &offsets))
+    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|OpO$O:merge", names, &given, &k, &largest, &is_sorted, &nan, &offsets))
         return NULL;
+    made.lacks_largest = largest == Py_None;
+    made.lacks_nan = nan == Py_None;
+    if (st_py_read_flag(made.lacks_largest ? NULL : largest, 1, &is_largest) < 0) return NULL;
     if (st_py_read_integer(k, "k", &made.request.k) < 0 || st_py_read_nan_choice(nan, &made.request.nan_rule, &made.omits_nan) < 0)
         return NULL;
     if (made.request.k < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)made.request.k);
@@ -272,8 +349,8 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
         PyErr_Clear();
         st_py_refuse_omission_on_gpu("a part");
     } else if (is_plain == 0 || made.is_on_gpu) {
-        asked = Py_BuildValue("(OLiiOO)", pairs, (long long)made.request.k, is_largest, is_sorted, nan != NULL ? nan : Py_None,
-                              offsets != NULL ? offsets : Py_None);
+        if (made.is_on_gpu) largest = is_largest ? Py_True : Py_False;
+        asked = Py_BuildValue("(OLOiOO)", pairs, (long long)made.request.k, largest, is_sorted, nan, offsets);
     }
     if (asked != NULL) result = is_plain == 0 ? st_py_hand_over("merge", asked, NULL) : st_py_answer_on_gpu(merge_on_gpu, asked);
     Py_XDECREF(asked);

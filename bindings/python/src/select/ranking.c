@@ -27,7 +27,7 @@ typedef struct question {
     int32_t kind, descending, is_2d;
     int32_t is_explained; /* 1: what would run is asked for, and not its answer */
     const char *axis_name;
-    PyObject *x, *dim, *k, *lo, *hi, *sorted, *nan, *lengths, *device, *out;
+    PyObject *x, *dim, *k, *lo, *hi, *sorted, *nan, *lengths, *device, *out, *offsets, *by;
 } question;
 
 /* What a call holds while it lasts. */
@@ -187,7 +187,8 @@ static PyObject *pass_on(const question *asked, const char *module_name, const c
         const char *name;
         PyObject *value;
     } given[] = {{"k", asked->k}, {"lo", asked->lo}, {"hi", asked->hi}, {axis_name, asked->dim}, {"sorted", asked->sorted}, {"nan", asked->nan},
-                 {"lengths", asked->lengths}, {"device", asked->device}, {"out", asked->out}};
+                 {"lengths", asked->lengths}, {"device", asked->device}, {"out", asked->out},
+                 {"offsets", asked->offsets}, {"by", asked->by}};
     PyObject *words = PyDict_New(), *result = NULL;
     PyObject *arguments = words == NULL ? NULL : Py_BuildValue("(OsOi)", asked->x, st_kind_name(asked->kind),
                                                                asked->kind == ST_TOPK || asked->descending ? Py_True : Py_False,
@@ -260,7 +261,7 @@ static PyObject *answer_frame(st_py_state *state, const question *asked) {
     if (found == 1 && read_column_request(asked, frame.rows, &selection, &omits_nan) == 0)
         result = st_py_frame_topk(state, &frame, selection.request);
     st_py_table_close(&frame);
-    return omits_nan ? st_py_without_nan(state, result, 0) : result;
+    return omits_nan ? st_py_padded(state, result, 0, 1) : result;
 }
 
 static PyObject *answer(PyObject *module, const question *asked) {
@@ -310,7 +311,7 @@ static PyObject *answer(PyObject *module, const question *asked) {
 }
 
 /* Returns None if the call must be handed over, which also words the errors for k. */
-static PyObject *answer_by_key(PyObject *module, const question *asked, PyObject *by) {
+static PyObject *answer_by_key(PyObject *module, const question *asked) {
     st_py_selection selection;
     int overflows = 0, omits_nan;
     const long long k = PyLong_CheckExact(asked->k) ? PyLong_AsLongLongAndOverflow(asked->k, &overflows) : -1;
@@ -320,27 +321,48 @@ static PyObject *answer_by_key(PyObject *module, const question *asked, PyObject
     selection.request.hi = k;
     selection.request.descending = asked->kind == ST_TOPK;
     if (read_options(asked, &selection, &omits_nan) < 0) return NULL;
-    PyObject *result = st_py_rank_by_key(module, asked->x, asked->dim, by, &selection.request);
-    if (!omits_nan || result == NULL || result == Py_None) return result;
+    PyObject *result = st_py_rank_by_key(module, asked->x, asked->dim, asked->by, &selection.request);
+    if (result == NULL || result == Py_None) return result;
     const int32_t axis = is_absent(asked->dim) ? 0 : (int32_t)PyLong_AsLong(asked->dim); /* which the groups and the ranks have replaced */
-    return st_py_without_nan(st_py_state_of(module), result, axis < 0 ? axis : axis + 1);
+    return st_py_padded(st_py_state_of(module), result, axis < 0 ? axis : axis + 1, omits_nan);
 }
 
-/* Takes over the result of a public function. A table may warn of NaN that ranks first and, with `checks_dim`, of the default axis. */
-static PyObject *checked(PyObject *module, const char *function, const question *asked, int checks_dim, PyObject *result) {
-    const int is_descending = asked->kind == ST_TOPK || asked->descending;
-    const st_py_left_out left_out = {.dim = checks_dim && asked->dim == NULL, .nan = is_descending && asked->nan == NULL};
-    return st_py_warn_of_defaults(st_py_state_of(module), function, asked->x, result, left_out);
+static PyObject *answer_groups(PyObject *module, const question *asked) {
+    const int has_reader = asked->offsets == NULL && asked->kind != ST_WINDOW;
+    PyObject *result = has_reader ? answer_by_key(module, asked) : Py_NewRef(Py_None);
+    if (st_py_is_declined(result)) result = pass_on(asked, NULL, "grouped_select");
+    const st_py_labels labels = {.is_ranks = 1, .x = asked->x, .by = asked->by, .dim = asked->dim};
+    return st_py_with_labels(st_py_state_of(module), result, labels);
 }
 
-/* topk and bottomk, whose Python implementation for groups takes the caller's own arguments. offsets and by may be NULL or None. */
-static PyObject *answer_with_groups(PyObject *module, const question *asked, PyObject *offsets, PyObject *by, const char *implementation,
-                                    PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
-    if (!is_absent(offsets)) return st_py_hand_over_vector(implementation, arguments, count, keywords);
-    if (is_absent(by)) return answer(module, asked);
-    PyObject *result = answer_by_key(module, asked, by);
-    if (st_py_is_declined(result)) result = st_py_hand_over_vector(implementation, arguments, count, keywords);
-    return st_py_with_labels(st_py_state_of(module), result, (st_py_labels){.is_ranks = 1, .x = asked->x, .by = by, .dim = asked->dim});
+/* Call after midk has failed with its default `nan`. If that was for a table's missing value, the error names the ways out. */
+static void explain_missing_values(const st_py_state *state) {
+    PyObject *type, *error, *trace;
+    if (!PyErr_ExceptionMatches(state->error)) return;
+    PyErr_Fetch(&type, &error, &trace);
+    PyObject *status = PyObject_GetAttrString(error, "status");
+    const int is_nan = status != NULL && strcmp(st_py_word_text(status), "ST_E_NAN") == 0;
+    Py_XDECREF(status);
+    PyErr_Restore(type, error, trace);
+    if (is_nan)
+        PyErr_SetString(PyExc_ValueError, "x: has missing values, which would shift the middle; drop them first, or pass nan='last' to "
+                                          "count them after all numbers");
+}
+
+/* Every public function ends here: it resolves what the caller has left out, and answers. */
+static PyObject *resolve_and_answer(PyObject *module, question *asked) {
+    st_py_state *state = st_py_state_of(module);
+    if (asked->dim == Py_Ellipsis) asked->dim = NULL;
+    if (asked->offsets == Py_None) asked->offsets = NULL;
+    if (asked->by == Py_None) asked->by = NULL;
+    const int has_groups = asked->offsets != NULL || asked->by != NULL, lacks_nan = is_absent(asked->nan);
+    const int lacks_dim = asked->dim == NULL && !asked->is_2d && !has_groups;
+    const st_py_use use = asked->kind == ST_MIDK ? ST_PY_MIDDLE : ST_PY_SELECTION;
+    if ((asked->x = st_py_apply_defaults(state, asked->x, use, lacks_dim, &asked->nan)) == NULL) return NULL;
+    PyObject *result = has_groups ? answer_groups(module, asked) : answer(module, asked);
+    if (result == NULL && use == ST_PY_MIDDLE && lacks_nan) explain_missing_values(state);
+    Py_DECREF(asked->x);
+    return result;
 }
 
 /* ---- the functions ------------------------------------------------------------------------------------------------------- */
@@ -359,10 +381,9 @@ PyObject *st_py_topk(PyObject *module, PyObject *const *arguments, Py_ssize_t co
     if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
     if (st_py_read_alias(&v[2], &axis_name, v[9], "axis") < 0 || st_py_read_flag(v[3], 1, &is_largest) < 0) return NULL;
-    const question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2],
-                            .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7], .out = v[8]};
-    PyObject *result = answer_with_groups(module, &asked, v[10], v[11], "grouped_topk", arguments, count, keywords);
-    return checked(module, "topk", &asked, !st_py_has_groups(v[10], v[11]), result);
+    question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2],
+                      .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7], .out = v[8], .offsets = v[10], .by = v[11]};
+    return resolve_and_answer(module, &asked);
 }
 
 PyObject *st_py_explain(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -374,9 +395,9 @@ PyObject *st_py_explain(PyObject *module, PyObject *const *arguments, Py_ssize_t
     if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
     if (st_py_read_alias(&v[2], &axis_name, v[8], "axis") < 0 || st_py_read_flag(v[3], 1, &is_largest) < 0) return NULL;
-    const question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .is_explained = 1, .axis_name = axis_name, .x = v[0], .k = v[1],
-                            .dim = v[2], .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7]};
-    return answer(module, &asked);
+    question asked = {.kind = is_largest ? ST_TOPK : ST_BOTTOMK, .is_explained = 1, .axis_name = axis_name, .x = v[0], .k = v[1],
+                      .dim = v[2], .sorted = v[4], .nan = v[5], .lengths = v[6], .device = v[7]};
+    return resolve_and_answer(module, &asked);
 }
 
 PyObject *st_py_top_k(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -387,9 +408,9 @@ PyObject *st_py_top_k(PyObject *module, PyObject *const *arguments, Py_ssize_t c
     if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
     if (st_py_read_word(v[3], "mode", modes, &mode) < 0) return NULL;
-    const question asked = {.kind = mode == 0 ? ST_TOPK : ST_BOTTOMK, .axis_name = "axis", .x = v[0], .k = v[1], .dim = v[2],
-                            .sorted = v[4], .nan = v[5]};
-    return checked(module, "top_k", &asked, 1, answer(module, &asked));
+    question asked = {.kind = mode == 0 ? ST_TOPK : ST_BOTTOMK, .axis_name = "axis", .x = v[0], .k = v[1], .dim = v[2],
+                      .sorted = v[4], .nan = v[5]};
+    return resolve_and_answer(module, &asked);
 }
 
 /* midk and bottomk have the arguments of topk, except `largest`. Only bottomk has the last two, for groups. */
@@ -403,11 +424,13 @@ static PyObject *answer_ascending(PyObject *module, int32_t kind, PyObject *cons
     if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
     if (st_py_read_alias(&v[2], &axis_name, v[8], "axis") < 0) return NULL;
-    const question asked = {.kind = kind, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2], .sorted = v[3], .nan = v[4],
-                            .lengths = v[5], .device = v[6], .out = v[7]};
-    if (!has_groups) return answer(module, &asked);
-    PyObject *result = answer_with_groups(module, &asked, v[9], v[10], "grouped_bottomk", arguments, count, keywords);
-    return checked(module, "bottomk", &asked, !st_py_has_groups(v[9], v[10]), result);
+    question asked = {.kind = kind, .axis_name = axis_name, .x = v[0], .k = v[1], .dim = v[2], .sorted = v[3], .nan = v[4],
+                      .lengths = v[5], .device = v[6], .out = v[7]};
+    if (has_groups) {
+        asked.offsets = v[9];
+        asked.by = v[10];
+    }
+    return resolve_and_answer(module, &asked);
 }
 
 PyObject *st_py_midk(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -424,9 +447,9 @@ static PyObject *answer_2d(PyObject *module, const char *function, int32_t kind,
     PyObject *v[ST_PY_MOST_ARGUMENTS];
     if (st_py_read_arguments(st_py_state_of(module), &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
-    const question asked = {.kind = kind, .is_2d = 1, .x = v[0], .k = v[1], .sorted = v[2], .nan = v[3], .lengths = v[4], .device = v[5],
-                            .out = v[6]};
-    return checked(module, function, &asked, 0, answer(module, &asked));
+    question asked = {.kind = kind, .is_2d = 1, .x = v[0], .k = v[1], .sorted = v[2], .nan = v[3], .lengths = v[4], .device = v[5],
+                      .out = v[6]};
+    return resolve_and_answer(module, &asked);
 }
 
 PyObject *st_py_topk2d(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
@@ -453,10 +476,8 @@ PyObject *st_py_rank_window(PyObject *module, PyObject *const *arguments, Py_ssi
     if (st_py_read_arguments(state, &signature, arguments, count, keywords, v) < 0)
         return st_py_explain_keywords(signature.function, keywords);
     if (st_py_read_alias(&v[3], &axis_name, v[10], "axis") < 0 || st_py_read_flag(v[4], 0, &is_descending) < 0) return NULL;
-    const question asked = {.kind = ST_WINDOW, .descending = is_descending, .axis_name = axis_name, .x = v[0], .lo = v[1], .hi = v[2],
-                            .dim = v[3], .sorted = v[5], .nan = v[6], .lengths = v[7], .device = v[8], .out = v[9]};
-    if (!st_py_has_groups(v[11], v[12])) return checked(module, "rank_window", &asked, 0, answer(module, &asked));
-    PyObject *result = st_py_hand_over_vector("grouped_rank_window", arguments, count, keywords);
-    result = st_py_with_labels(state, result, (st_py_labels){.is_ranks = 1, .x = v[0], .by = v[12], .dim = v[3]});
-    return checked(module, "rank_window", &asked, 0, result);
+    question asked = {.kind = ST_WINDOW, .descending = is_descending, .axis_name = axis_name, .x = v[0], .lo = v[1], .hi = v[2],
+                      .dim = v[3], .sorted = v[5], .nan = v[6], .lengths = v[7], .device = v[8], .out = v[9], .offsets = v[11],
+                      .by = v[12]};
+    return resolve_and_answer(module, &asked);
 }

@@ -34,7 +34,7 @@ typedef struct place {
 static int read_place(place *where) {
     const char *name = "keepdim";
     where->name = "dim";
-    if (where->dim == Py_None) where->dim = NULL; /* the default, which median hands on */
+    if (where->dim == Py_None || where->dim == Py_Ellipsis) where->dim = NULL;
     if (where->keepdim == Py_False) where->keepdim = NULL;
     if (st_py_read_alias(&where->dim, &where->name, where->axis, "axis") < 0) return -1;
     if (st_py_read_alias(&where->keepdim, &name, where->keepdims, "keepdims") < 0) return -1;
@@ -105,7 +105,7 @@ int st_py_read_method(PyObject *given, int32_t *method) {
     return st_py_read_word(given, "method", names, method);
 }
 
-int st_py_read_nan_use(PyObject *given, int32_t *nan) { return st_py_read_word(given, "nan", nan_words, nan); }
+int st_py_read_nan_use(PyObject *given, int32_t *nan) { return st_py_read_word(given == Py_None ? NULL : given, "nan", nan_words, nan); }
 
 static int is_list(PyObject *given) { return given != NULL && given != Py_None && given != Py_Ellipsis && (PyTuple_Check(given) || PyList_Check(given)); }
 
@@ -122,13 +122,9 @@ static PyObject *answer_on_gpu(st_py_state *state, st_py_job *work, st_py_array 
     return result;
 }
 
-/* Any argument may be NULL. The words that median passes by default are recognized by their address. */
+/* Any argument may be NULL. */
 static int read_options(const st_py_state *state, PyObject *method, PyObject *nan, PyObject *device, st_py_job *work) {
-    if (method == state->default_method)
-        work->method = ST_QUANTILE_LOWER;
-    else if (st_py_read_method(method, &work->method) < 0)
-        return -1;
-    if (nan != state->default_nan && st_py_read_nan_use(nan, &work->nan) < 0) return -1;
+    if (st_py_read_method(method, &work->method) < 0 || st_py_read_nan_use(nan, &work->nan) < 0) return -1;
     return device == ST_PY_INTERNED(state, auto) ? 0 : st_py_read_device(device, &work->device);
 }
 
@@ -199,76 +195,49 @@ static PyObject *answer_declined(st_py_state *state, st_py_job *work, PyObject *
     return st_py_mask_nan(answer_quantiles(state, work, &x, NULL, where, lead));
 }
 
-PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
-    enum { X, DIM, KEEPDIM, METHOD, NAN_USE, DEVICE, AXIS, KEEPDIMS, WEIGHTS, LENGTHS, OFFSETS, BY, COUNT };
-    static const double half = 0.5;
-    if (count != COUNT) return PyErr_Format(PyExc_TypeError, "plain_median() takes %d arguments, %zd were given", COUNT, count);
-    st_py_state *state = st_py_state_of(module);
-    if (st_py_is_tensor(state, arguments[X]) || is_list(arguments[DIM]) || is_list(arguments[AXIS])) Py_RETURN_NONE;
-    for (int i = WEIGHTS; i < COUNT; i++)
-        if (arguments[i] != Py_None) Py_RETURN_NONE;
-    const st_py_left_out left_out = {.method = arguments[METHOD] == state->default_method, .dim = arguments[DIM] == state->default_dim,
-                                     .nan = arguments[NAN_USE] == state->default_nan};
-    const int may_warn = st_py_may_warn(state, arguments[X], left_out);
-    if (may_warn != 0) return may_warn < 0 ? NULL : Py_NewRef(Py_None);
-    place where = {.dim = left_out.dim ? NULL : arguments[DIM], .axis = arguments[AXIS], .keepdim = arguments[KEEPDIM],
-                   .keepdims = arguments[KEEPDIMS]};
-    st_py_job work = {.compute = st_py_compute_quantiles, .q = &half};
-    st_py_array x;
-    if (read_place(&where) < 0 || read_options(state, arguments[METHOD], arguments[NAN_USE], arguments[DEVICE], &work) < 0) return NULL;
-    if (st_py_torch_open_on_gpu(state, arguments[X], &x)) return answer_on_gpu(state, &work, &x, &where, -1);
-    PyObject *result = st_py_frame_quantiles(state, arguments[X], where.keeps ? NULL : where.dim, &work, -1);
-    if (!st_py_is_declined(result)) return result;
-    st_py_table column = {.blocks = NULL};
-    const int found = st_py_common_open(state, arguments[X], "x", quantile_reading(&work, 0, &column), &x);
-    result = NULL;
-    if (found == 0) result = answer_declined(state, &work, arguments[X], &column, &where, -1);
-    if (found == 1) result = answer_quantiles(state, &work, &x, NULL, &where, -1);
-    st_py_table_close(&column);
+enum { X, Q, DIM, METHOD, KEEPDIM, NAN_USE, DEVICE, AXIS, KEEPDIMS, WEIGHTS, LENGTHS, OFFSETS, BY, COUNT };
+static const st_py_signature quantile_signature = {
+    .function = "quantile",
+    .positional = 3,
+    .required = 2,
+    .count = COUNT,
+    .names = {ST_PY_NAME_x, ST_PY_NAME_q, ST_PY_NAME_dim, ST_PY_NAME_method, ST_PY_NAME_keepdim, ST_PY_NAME_nan, ST_PY_NAME_device,
+              ST_PY_NAME_axis, ST_PY_NAME_keepdims, ST_PY_NAME_weights, ST_PY_NAME_lengths, ST_PY_NAME_offsets, ST_PY_NAME_by}};
+
+/* Calls a function in Python with the resolved arguments of quantile. module_name NULL: it is handed over to the adapter. */
+static PyObject *pass_on(const st_py_state *state, const char *module_name, const char *function, PyObject *const *values) {
+    PyObject *words = PyDict_New(), *arguments = words == NULL ? NULL : PyTuple_Pack(2, values[X], values[Q]), *result = NULL;
+    int failed = arguments == NULL;
+    for (int i = DIM; i < COUNT && !failed; i++)
+        failed = values[i] != NULL && PyDict_SetItem(words, state->names[quantile_signature.names[i]], values[i]) < 0;
+    if (!failed)
+        result = module_name == NULL ? st_py_hand_over(function, arguments, words) : st_py_call_in(module_name, function, arguments, words);
+    Py_XDECREF(arguments);
+    Py_XDECREF(words);
     return result;
 }
 
-/* Sets *input to x, and *left_out, unless the arguments are not its own. */
-static PyObject *quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords, PyObject **input,
-                          st_py_left_out *left_out) {
-    enum { X, Q, DIM, METHOD, KEEPDIM, NAN_USE, DEVICE, AXIS, KEEPDIMS, WEIGHTS, LENGTHS, OFFSETS, BY, COUNT };
-    static const st_py_signature signature = {.function = "quantile",
-                                              .positional = 3,
-                                              .required = 2,
-                                              .count = COUNT,
-                                              .names = {ST_PY_NAME_x, ST_PY_NAME_q, ST_PY_NAME_dim, ST_PY_NAME_method, ST_PY_NAME_keepdim,
-                                                        ST_PY_NAME_nan, ST_PY_NAME_device, ST_PY_NAME_axis, ST_PY_NAME_keepdims,
-                                                        ST_PY_NAME_weights, ST_PY_NAME_lengths, ST_PY_NAME_offsets, ST_PY_NAME_by}};
+static PyObject *quantile(PyObject *module, PyObject *const *values) {
     st_py_state *state = st_py_state_of(module);
-    PyObject *values[COUNT], *result = NULL;
-    if (st_py_read_arguments(state, &signature, arguments, count, keywords, values) < 0) {
-        if (count == 0 || !st_py_is_tensor(state, arguments[0])) return st_py_explain_keywords("quantile", keywords);
-        PyErr_Clear(); /* the arguments may be those of torch.quantile */
-        return st_py_forward(ST_PY_TENSOR_SELECTION, "_torch_quantile", arguments, count, keywords);
-    }
-    PyObject *given = values[X];
+    PyObject *given = values[X], *result = NULL;
     const int has_keys = is_given(values[BY]), has_weights = is_given(values[WEIGHTS]), has_lengths = is_given(values[LENGTHS]);
-    *input = given;
-    left_out->dim = values[DIM] == NULL && !st_py_is_explicit(values[AXIS]) && !has_keys && !is_given(values[OFFSETS]);
-    left_out->nan = values[NAN_USE] == NULL;
     const int names_device = is_given(values[DEVICE]) && values[DEVICE] != ST_PY_INTERNED(state, auto);
     const int has_rare_options = has_weights || has_lengths || names_device || values[METHOD] == Py_None;
     const st_py_labels labels = {.x = given, .by = values[BY], .q = values[Q], .dim = values[DIM], .axis = values[AXIS]};
     if (is_given(values[OFFSETS]) || (has_keys && has_rare_options))
-        return st_py_with_labels(state, st_py_hand_over_vector("grouped_quantile", arguments, count, keywords), labels);
+        return st_py_with_labels(state, pass_on(state, NULL, "grouped_quantile", values), labels);
     place where = {.dim = values[DIM], .axis = values[AXIS], .keepdim = values[KEEPDIM], .keepdims = values[KEEPDIMS]};
     st_py_job work = {.compute = st_py_compute_quantiles};
     double one = 0, *q = NULL;
     int64_t lead = -1;
     const int is_wider = has_weights || has_lengths || is_list(where.dim) || is_list(where.axis);
-    if (!is_wider && !has_keys && st_py_is_tensor(state, given))
-        return st_py_forward(ST_PY_TENSOR_SELECTION, "_quantile", arguments, count, keywords);
+    if (!is_wider && !has_keys && st_py_is_tensor(state, given)) return pass_on(state, ST_PY_TENSOR_SELECTION, "_quantile", values);
     if (read_place(&where) < 0 || read_options(state, values[METHOD], values[NAN_USE], values[DEVICE], &work) < 0) return NULL;
     if (has_weights && values[METHOD] == NULL) work.method = ST_QUANTILE_INVERTED_CDF;
     if ((PyFloat_CheckExact(values[Q]) ? read_one(values[Q], &one) : st_py_read_quantiles(values[Q], &q, &lead)) != 0) {
         free(q);
         const int is_traced = !has_keys && st_py_forget_error_if(PyExc_TypeError, "is_traced_array", values[Q]);
-        return is_traced ? st_py_hand_over_vector("quantile", arguments, count, keywords) : NULL;
+        return is_traced ? pass_on(state, NULL, "quantile", values) : NULL;
     }
     work.q = q != NULL ? q : &one;
     st_py_array x;
@@ -287,18 +256,41 @@ static PyObject *quantile(PyObject *module, PyObject *const *arguments, Py_ssize
         st_py_table_close(&column);
         const int is_open = found < 0 && x.is_on_gpu && !is_wider ? st_py_gpu_open_refused(given, &x) : -1;
         if (is_open == 1) result = answer_on_gpu(state, &work, &x, &where, lead);
-        if (is_open == 0) result = st_py_forward(ST_PY_GPU_MANY_AXES, "quantile", arguments, count, keywords);
+        if (is_open == 0) result = pass_on(state, ST_PY_GPU_MANY_AXES, "quantile", values);
     }
     free(q);
-    if (st_py_is_declined(result)) result = st_py_hand_over_vector(has_keys ? "grouped_quantile" : "quantile", arguments, count, keywords);
+    if (st_py_is_declined(result)) result = pass_on(state, NULL, has_keys ? "grouped_quantile" : "quantile", values);
     return has_keys ? st_py_with_labels(state, result, labels) : result;
 }
 
+static PyObject *resolve_and_answer(PyObject *module, PyObject **values) {
+    if (values[DIM] == Py_Ellipsis) values[DIM] = NULL;
+    const int lacks_dim = values[DIM] == NULL && !st_py_is_explicit(values[AXIS]) && !is_given(values[BY]) && !is_given(values[OFFSETS]);
+    values[X] = st_py_apply_defaults(st_py_state_of(module), values[X], ST_PY_STATISTIC, lacks_dim, &values[NAN_USE]);
+    PyObject *result = values[X] == NULL ? NULL : quantile(module, values);
+    Py_XDECREF(values[X]);
+    return result;
+}
+
 PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords) {
-    PyObject *x = NULL;
-    st_py_left_out left_out = {0};
-    PyObject *result = quantile(module, arguments, count, keywords, &x, &left_out);
-    return x == NULL ? result : st_py_warn_of_defaults(st_py_state_of(module), "quantile", x, result, left_out);
+    const st_py_state *state = st_py_state_of(module);
+    PyObject *values[COUNT];
+    if (st_py_read_arguments(state, &quantile_signature, arguments, count, keywords, values) == 0)
+        return resolve_and_answer(module, values);
+    if (count == 0 || !st_py_is_tensor(state, arguments[0])) return st_py_explain_keywords("quantile", keywords);
+    PyErr_Clear(); /* the arguments may be those of torch.quantile */
+    return st_py_forward(ST_PY_TENSOR_SELECTION, "_torch_quantile", arguments, count, keywords);
+}
+
+PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
+    if (count != COUNT) return PyErr_Format(PyExc_TypeError, "plain_median() takes %d arguments, %zd were given", COUNT, count);
+    if (st_py_is_tensor(st_py_state_of(module), arguments[X])) Py_RETURN_NONE;
+    PyObject *values[COUNT];
+    memcpy((void *)values, (const void *)arguments, sizeof values);
+    if (values[METHOD] == Py_None) values[METHOD] = NULL; /* with weights, the default of quantile is a lower median too */
+    const int lacks_method = values[METHOD] == NULL && !is_given(values[WEIGHTS]);
+    if (lacks_method && st_py_median_method(st_py_state_of(module), values[X], &values[METHOD]) < 0) return NULL;
+    return resolve_and_answer(module, values);
 }
 
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments) {
@@ -333,36 +325,51 @@ static PyObject *answer_robust(st_py_state *state, st_robust_request *request, d
     return result;
 }
 
-/* Sets *input and *left_out as quantile does. */
-static PyObject *trimmed_mean(PyObject *module, PyObject *arguments, PyObject *words, PyObject **input, st_py_left_out *left_out) {
-    static char *names[] = {"x", "proportiontocut", "dim", "keepdim", "nan", "device", "axis", "keepdims", "by", NULL};
+/* The arguments of trimmed_mean, borrowed: NULL where one was not given. */
+typedef struct trimming {
+    PyObject *x, *cut, *nan, *device, *by;
+    place where;
+} trimming;
+
+/* The same as pass_on, with the resolved arguments of trimmed_mean. */
+static PyObject *pass_on_trimming(const trimming *asked, int is_tensor) {
+    const place *where = &asked->where;
+    PyObject *const values[] = {where->dim, where->keepdim, asked->nan, asked->device, where->axis, where->keepdims, asked->by};
+    static const char *const names[] = {"dim", "keepdim", "nan", "device", "axis", "keepdims", "by"};
+    PyObject *words = PyDict_New(), *arguments = words == NULL ? NULL : PyTuple_Pack(2, asked->x, asked->cut), *result = NULL;
+    int failed = arguments == NULL;
+    for (size_t i = 0; i < sizeof names / sizeof *names && !failed; i++)
+        failed = values[i] != NULL && PyDict_SetItemString(words, names[i], values[i]) < 0;
+    if (!failed)
+        result = is_tensor ? st_py_call_for_tensors("_trimmed_mean", arguments, words) : st_py_hand_over("trimmed_mean", arguments, words);
+    Py_XDECREF(arguments);
+    Py_XDECREF(words);
+    return result;
+}
+
+static PyObject *trimmed_mean(PyObject *module, const trimming *asked) {
     st_py_state *state = st_py_state_of(module);
-    PyObject *given, *cut, *nan = NULL, *device_name = NULL, *by = NULL;
+    PyObject *given = asked->x, *by = asked->by;
     const char *device = NULL;
-    place where = {.keeps = 0};
+    place where = asked->where;
     st_py_array x;
     st_robust_request request;
     st_robust_request_init(&request, ST_ROBUST_TRIMMED_MEAN, 0, 0);
-    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOO:trimmed_mean", names, &given, &cut, &where.dim, &where.keepdim, &nan,
-                                     &device_name, &where.axis, &where.keepdims, &by))
-        return st_py_explain_keywords("trimmed_mean", words);
-    *input = given;
-    *left_out = (st_py_left_out){.dim = where.dim == NULL && !st_py_is_explicit(where.axis) && !is_given(by), .nan = nan == NULL};
-    if (!is_given(by) && st_py_is_tensor(state, given)) return st_py_call_for_tensors("_trimmed_mean", arguments, words);
-    PyObject *fraction = read_place(&where) < 0 ? NULL : without_unit(cut, "proportiontocut");
+    if (!is_given(by) && st_py_is_tensor(state, given)) return pass_on_trimming(asked, 1);
+    PyObject *fraction = read_place(&where) < 0 ? NULL : without_unit(asked->cut, "proportiontocut");
     const int is_read = fraction != NULL && st_py_read_number(fraction, "proportiontocut", &request.proportion) == 0;
     Py_XDECREF(fraction);
     if (!is_read) return NULL;
     if (!(request.proportion >= 0 && request.proportion < 0.5))
         return PyErr_Format(PyExc_ValueError, "proportiontocut: the fraction cut from each end must be at least 0 and below 0.5");
-    if (st_py_read_nan_use(nan, &request.nan) < 0 || st_py_read_device(device_name, &device) < 0) return NULL;
+    if (st_py_read_nan_use(asked->nan, &request.nan) < 0 || st_py_read_device(asked->device, &device) < 0) return NULL;
     const st_py_labels labels = {.x = given, .by = by, .dim = where.dim};
     if (is_given(by) && !where.keeps && device == NULL) {
         PyObject *result = st_py_reduce_by_key(module, given, where.dim, by, &(st_py_job){.robust = &request, .scale = 1}, -1);
         if (!st_py_is_declined(result)) return st_py_with_labels(state, result, labels);
     }
     const int found = is_given(by) ? 0 : st_py_input_open(state, given, "x", (st_py_reading){.takes_times = 1}, &x);
-    if (found <= 0) return found == 0 ? st_py_with_labels(state, st_py_hand_over("trimmed_mean", arguments, words), labels) : NULL;
+    if (found <= 0) return found == 0 ? st_py_with_labels(state, pass_on_trimming(asked, 0), labels) : NULL;
     int32_t axis;
     if (is_list(where.dim) && st_py_read_axis(where.dim, where.name, x.dims, &axis) < 0) { /* as for tensors, it takes one axis or all */
         st_py_array_release(&x);
@@ -372,10 +379,18 @@ static PyObject *trimmed_mean(PyObject *module, PyObject *arguments, PyObject *w
 }
 
 PyObject *st_py_trimmed_mean(PyObject *module, PyObject *arguments, PyObject *words) {
-    PyObject *x = NULL;
-    st_py_left_out left_out = {0};
-    PyObject *result = trimmed_mean(module, arguments, words, &x, &left_out);
-    return x == NULL ? result : st_py_warn_of_defaults(st_py_state_of(module), "trimmed_mean", x, result, left_out);
+    static char *names[] = {"x", "proportiontocut", "dim", "keepdim", "nan", "device", "axis", "keepdims", "by", NULL};
+    trimming asked = {.x = NULL};
+    place *where = &asked.where;
+    if (!PyArg_ParseTupleAndKeywords(arguments, words, "OO|O$OOOOOO:trimmed_mean", names, &asked.x, &asked.cut, &where->dim,
+                                     &where->keepdim, &asked.nan, &asked.device, &where->axis, &where->keepdims, &asked.by))
+        return st_py_explain_keywords("trimmed_mean", words);
+    if (where->dim == Py_Ellipsis) where->dim = NULL;
+    const int lacks_dim = where->dim == NULL && !st_py_is_explicit(where->axis) && !is_given(asked.by);
+    asked.x = st_py_apply_defaults(st_py_state_of(module), asked.x, ST_PY_STATISTIC, lacks_dim, &asked.nan);
+    PyObject *result = asked.x == NULL ? NULL : trimmed_mean(module, &asked);
+    Py_XDECREF(asked.x);
+    return result;
 }
 
 PyObject *st_py_robust_statistic(PyObject *module, PyObject *arguments) {

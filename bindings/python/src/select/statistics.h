@@ -6,7 +6,7 @@
 #include "common/binding.h"
 
 PyObject *st_py_quantile(PyObject *module, PyObject *const *arguments, Py_ssize_t count, PyObject *keywords);
-/* spiraltorch.median of what the reader takes, given all its arguments by position. Returns None for other calls, or if it may warn. */
+/* quantile with all its arguments by position, where the method None is the default of a median. Returns None for our own tensors. */
 PyObject *st_py_plain_median(PyObject *module, PyObject *const *arguments, Py_ssize_t count);
 /* Between which ranks of so many elements quantiles lie, for spiraltorch.dask, which finds the elements itself. */
 PyObject *st_py_quantile_places(PyObject *module, PyObject *arguments);

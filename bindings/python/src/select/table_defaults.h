@@ -1,30 +1,25 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* table_defaults.h - finds the calls that _inputs/table_defaults.py may warn of: those on a table that leave out an argument. */
+/* table_defaults.h - resolves the arguments that a call leaves out, by the rules of _inputs/table_defaults.py. */
 #ifndef ST_PY_TABLE_DEFAULTS_H
 #define ST_PY_TABLE_DEFAULTS_H
 
 #include "common/binding.h"
 
-/* The arguments that a call has left out, if their defaults differ from those of data frame libraries. */
-typedef struct st_py_left_out {
-    uint8_t method, dim, nan;
-} st_py_left_out;
+typedef enum st_py_use { ST_PY_SELECTION, ST_PY_STATISTIC, ST_PY_MIDDLE } st_py_use;
 
-/* Whether an argument has a value. NULL has none, and neither has Ellipsis, which is the default of an alias. */
+/* Whether an axis is given. NULL is none, and neither is Ellipsis, which is the default in Python. */
 static inline int st_py_is_explicit(const PyObject *argument) { return argument != NULL && argument != Py_Ellipsis; }
 
-/* The same as st_py_may_warn, for any other type than NumPy's. */
-int st_py_is_table_with_defaults(st_py_state *state, PyObject *x, st_py_left_out left_out);
+/*
+ * If *nan is NULL or None, sets it to the borrowed default for x, or to NULL for that of arrays. With `lacks_dim`, raises ValueError for a
+ * frame that needs one. Returns a new reference to what the call must read in place of x, or NULL.
+ */
+PyObject *st_py_apply_defaults(st_py_state *state, PyObject *x, st_py_use use, int lacks_dim, PyObject **nan);
 
-/* Returns 1 if a call on x may warn, 0 if not, or -1. */
-static inline int st_py_may_warn(st_py_state *state, PyObject *x, st_py_left_out left_out) {
-    return Py_TYPE(x) == state->numpy.type ? 0 : st_py_is_table_with_defaults(state, x, left_out);
-}
+/* Sets *method to the borrowed default of the median of x, or to NULL for "linear". */
+int st_py_median_method(st_py_state *state, PyObject *x, PyObject **method);
 
-/* Takes over the result of a public function, which may be NULL. Returns it, or NULL if the warning has become an exception. */
-PyObject *st_py_warn_of_defaults(st_py_state *state, const char *function, PyObject *x, PyObject *result, st_py_left_out left_out);
-
-/* Reads the defaults of the Python functions into the state, and adds is_table and may_warn. */
+/* Adds apply_defaults, for the functions that are written in Python. */
 int st_py_add_table_defaults(PyObject *module);
 
 #endif

@@ -7,11 +7,11 @@ import typing
 
 from ... import _engine
 from ..._core.dtypes import dtype, float64, int32, int64, numpy
-from ..._core.errors import ArgumentError, BoundsError, warn_caller
+from ..._core.errors import ArgumentError, BoundsError
 from ..._core.grad_mode import tracks_grad
 from ..._core.keywords import check_keywords
 from ..._core.untracked import untracked_array
-from ..._inputs.table_defaults import ALL_AXES, LOWER, warn_of_defaults
+from ..._inputs.table_defaults import LEFT_OUT
 from ..._engine import TopK
 from .. import ops, views
 from ..ops import Tensor
@@ -20,7 +20,7 @@ from .primitives import (
     MAX, Number, Operand, along, as_tensor, computing_dtype, elementwise, float_dtype, operands, positions, promoted, warn_of_truncation,
 )
 from .reductions import with_values
-from .table import op, result_type, wrap_operand
+from .table import op, result_type
 
 _Histogram = result_type("histogram", "hist bin_edges")
 INTERPOLATIONS = ("linear", "lower", "higher", "midpoint", "nearest")  # in the order of ST_QUANTILE_*
@@ -154,70 +154,30 @@ def median(x: Tensor, dim: int | None = None, keepdim: bool = False) -> typing.A
     return _middle(x, dim, keepdim, False)
 
 
-def _tensor_or_none(x: object, dim: object, *others: object) -> Tensor | None:
-    """Return the argument of ``nanmedian`` or ``nanquantile`` as a tensor, or None if the call is one for ``spiraltorch.quantile``.
-
-    NumPy arrays that a tensor can hold become one, as they did in earlier releases.
-    """
-    if not isinstance(x, numpy.ndarray) or isinstance(dim, (tuple, list)):
-        return typing.cast(Tensor, x) if isinstance(x, _engine.Value) else None
-
-    is_shareable = type(x) is numpy.ndarray and x.dtype.char in "fd" and x.dtype.isnative and x.flags.carray and x.size > 1
-    if is_shareable and not any(isinstance(each, _engine.Value) for each in others):
-        return typing.cast(Tensor, _engine.borrow(x))
-
-    try:
-        return wrap_operand(x, *others)
-    except TypeError:  # it has masked elements, times or integers beyond int64
-        return None
-
-
-def _method_of(method: str | None, interpolation: str, default: str) -> str:
+def _method_of(method: str | None, interpolation: str | None, default: str | None) -> str | None:
     if method is not None and interpolation not in (default, method):
         raise TypeError("method: is another name for interpolation; give one of them")
     return interpolation if method is None else method
 
 
-def _is_float_array(x: typing.Any) -> bool:
-    """Return whether the engine's quantiles of x are those of the tensor that it counts as, so that only the result need become one."""
-    return type(x) is numpy.ndarray and x.dtype.char in "fd" and x.size > 1 and x.ndim < 8 and x.dtype.isnative
-
-
-def _as_tensor(found: typing.Any) -> typing.Any:
-    return _engine.value(found.dtype.type.__name__, found.shape, found.ravel(), False)
-
-
 @op(takes_containers=True)
-def nanmedian(x: typing.Any, dim: int | None = ALL_AXES, keepdim: bool = False, *, interpolation: str = LOWER,
+def nanmedian(x: typing.Any, dim: int | None = LEFT_OUT, keepdim: bool = False, *, interpolation: str | None = None,
               method: str | None = None, **_unknown: object) -> typing.Any:
     """Return the median of the elements that are not NaN. See ``Tensor.median``.
 
-    A NumPy array of numbers counts as a tensor, so with `dim` it gives values and indices, and a warning. Any other container gives what
-    ``spiraltorch.median(x, dim, keepdim, nan="omit")`` does. ``spiraltorch.numpy.nanmedian`` has NumPy's results.
     With another `method` (or `interpolation`) than "lower", this is ``nanquantile(x, 0.5)``, which has no indices.
+    Any other input than a Tensor gives what ``spiraltorch.median`` does with ``nan="omit"``.
     """
     if _unknown:
         check_keywords("nanmedian", _unknown)
 
-    lacks_dim, dim = dim is ALL_AXES, None if dim is ALL_AXES else dim
-    if _engine.is_table(x):
-        found = nanquantile(x, 0.5, dim, keepdim, method=_method_of(method, interpolation, "lower"))
-        return warn_of_defaults("nanmedian", x, found, method is None and interpolation is LOWER, lacks_dim, False)
+    method = _method_of(method, interpolation, None)
+    if not isinstance(x, _engine.Value):
+        return _engine.plain_median(x, 0.5, dim, method, keepdim, "omit", None, ..., ..., None, None, None, None)
 
-    if (method := _method_of(method, interpolation, "lower")) != "lower":
+    if method not in (None, "lower"):
         return nanquantile(x, 0.5, dim, keepdim, method=method)
-
-    if dim is None and _is_float_array(x):
-        return _as_tensor(_engine.quantile(x, 0.5, method="lower", nan="omit"))
-
-    tensor = _tensor_or_none(x, dim)
-    if tensor is None:
-        return _engine.quantile(x, 0.5, dim, keepdim=keepdim, method="lower", nan="omit")
-
-    if tensor is not x and dim is not None:
-        warn_caller("nanmedian: along an axis, the result is a pair of tensors (values, indices), as in PyTorch; for NumPy's result, call "
-                    "spiraltorch.numpy.nanmedian(x, axis), or for the pair without this warning, pass a tensor")
-    return _middle(tensor, dim, keepdim, True)
+    return _middle(typing.cast("Tensor", x), None if dim is LEFT_OUT else dim, keepdim, True)
 
 
 def as_torch_quantile_input(x: Tensor, dim: int | None, interpolation: str) -> Tensor:
@@ -236,31 +196,22 @@ def quantile(x: Tensor, q: typing.Any, dim: int | None = None, keepdim: bool = F
 
 
 @op(takes_containers=True)
-def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = ALL_AXES, keepdim: bool = False, *,
+def nanquantile(x: typing.Any, q: typing.Any, dim: int | None = LEFT_OUT, keepdim: bool = False, *,
                 interpolation: str = "linear", method: str | None = None, **_unknown: object) -> typing.Any:
     """Return the quantiles `q` of the elements that are not NaN.
 
     `interpolation` is "linear", "lower", "higher", "midpoint" or "nearest". For a vector `q`, the result has a new first axis.
     `method` is the same, and takes all methods of ``spiraltorch.quantile``.
-    A NumPy array of numbers counts as a tensor. Any other container gives what ``spiraltorch.quantile`` does with ``nan="omit"``.
+    Any other input than a Tensor gives what ``spiraltorch.quantile`` does with ``nan="omit"``.
     """
     if _unknown:
         check_keywords("nanquantile", _unknown)
 
     engine = typing.cast(typing.Any, _engine)  # its quantile selects, and is exact next to infinities
-    interpolation = _method_of(method, interpolation, "linear")
-    lacks_dim, dim = dim is ALL_AXES, None if dim is ALL_AXES else dim
-
-    if dim is None and type(q) is float and 0 <= q <= 1 and interpolation in INTERPOLATIONS and _is_float_array(x):
-        return _as_tensor(engine.quantile(x, q, keepdim=keepdim, method=interpolation, nan="omit"))
-
-    if (tensor := _tensor_or_none(x, dim, q)) is None:
-        found = engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
-        return warn_of_defaults("nanquantile", x, found, False, lacks_dim, False) if _engine.is_table(x) else found
-
-    if method is None or method in INTERPOLATIONS:
-        tensor = as_torch_quantile_input(tensor, dim, interpolation)
-    return engine.quantile(tensor, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
+    interpolation = typing.cast(str, _method_of(method, interpolation, "linear"))
+    if isinstance(x, _engine.Value) and (method is None or method in INTERPOLATIONS):
+        x = as_torch_quantile_input(typing.cast("Tensor", x), None if dim is LEFT_OUT else dim, interpolation)
+    return engine.quantile(x, q, dim, keepdim=keepdim, method=interpolation, nan="omit")
 
 
 def _starts(ordered: Tensor, axis: int) -> Tensor:
