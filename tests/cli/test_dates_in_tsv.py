@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""A named column of dates is not split at whitespace, which would rank the day of the month."""
+"""A column of a TSV file is never split at whitespace, which would rank its first word, such as the day of the month."""
 import pytest
 from cli_program import answer, error, run
 
@@ -35,9 +35,20 @@ def test_the_option_reads_them() -> None:
     assert answer("topk", "-k", 1, "-c", "sampled", "--type", "date", input=text)["indices"] == [[1]]
 
 
+@pytest.mark.parametrize("column", ["sampled", 2])
 @pytest.mark.parametrize("cells", [
-    ["5 kg", "12 kg"], ["5 of 20", "12 of 20"], ["5 of 2000", "12 of 2000"], ["5 / 2048", "12 / 2048"], ["5 per 1000", "12 per 1000"],
-    ["5 per 5000", "12 per 5000"], ["0 von 2000", "12 von 20"], ["5 13 2000", "12 13 2000"],
-    ["5 GPUs 2048", "12 GPUs 2048"], ["5 sets 2000", "12 decks 2000"], ["5 per 2000", "12 per 2000"], ["5 8 2048", "12 12 2048"]], ids=str)
-def test_numbers_before_words_are_still_read(cells: list[str]) -> None:
-    assert run("topk", "-k", 1, "-c", "sampled", input=table("\t", cells), check=0).out == "0\t0\t1\t12\n"
+    ["5 days ago", "2 weeks ago"], ["28 de abril de 2026", "3 de mayo de 2026"], ["5 of 20", "12 of 20"], ["5 / 2048", "12 / 2048"],
+    ["5 GPUs 2048", "12 GPUs 2048"], ["5 8 2048", "12 12 2048"], ["1 t", "5 kg"]], ids=str)
+def test_words_after_a_number_get_the_error_of_csv(cells: list[str], column: str | int) -> None:
+    tsv, csv = (error("topk", "-c", column, input=table(delimiter, cells), status=1) for delimiter in "\t,")
+    assert tsv == csv
+
+
+def test_a_common_unit_is_read() -> None:
+    assert run("topk", "-k", 1, "-c", "sampled", input=table("\t", ["5 kg", "12 kg"]), check=0).out == "0\t0\t1\t12\n"
+
+
+def test_titles_that_are_padded_with_tabs() -> None:
+    rows = [("North Gate", "2026-01-13 08:00:00", 1200, "clear"), ("Harbour", "2026-01-13 09:00:00", 950, "ship in port")] * 3
+    text = "Air report\t\t\t\n\t\t\t\nstation\tmeasured\tvisitors\tremark\n" + "".join("\t".join(map(str, row)) + "\n" for row in rows)
+    assert run("quantile", "-p", "min,max", "-c", "visitors", input=text, check=0).out == "950\t1200\n"

@@ -60,7 +60,6 @@ def test_a_header_keeps_commas_that_may_be_decimal_with_a_note():
 
 
 @pytest.mark.parametrize("text, column", [
-    ("1\t7\n2\t30\ta b\n3\t9\tc d\n", 2),
     ('7 a,b\n9 c,d\n30 ["e","f"]\n', 1),
     ("2026-01-05 10:00\t30\tx\nend\n2026-01-05 11:00\t9\ty\n", 2),
 ])
@@ -132,3 +131,9 @@ def test_a_ranked_time_ends_before_the_next_column(header):
 def test_a_ranked_number_is_not_the_year_of_a_syslog_time():
     done = run("quantile", "-p", 50, "-c", 4, "--by", 1, "--bucket", "1h", input="Jan  5 06:00:00 1990\nJan  5 06:10:00 2030\n", check=0)
     assert done.out == "2000-01-05T06:00:00Z\t2010\n"
+
+
+def test_a_tsv_file_whose_first_line_is_the_shortest_is_refused():
+    command, text = ("quantile", "-p", "max", "--column", 2), "1\t7\n2\t30\ta b\n3\t9\tc d\n"
+    assert "specify the delimiter" in run(*command, input=text, check=1).err
+    assert run(*command, "--delimiter", "blanks", input=text, check=0).out == "30\n"

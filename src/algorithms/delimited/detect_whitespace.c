@@ -15,7 +15,6 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "delimited/dates.h"
 #include "delimited/first_lines.h"
@@ -32,7 +31,6 @@ typedef struct ranked_cells {
     int have_mark;         /* every cell has the mark before its last three digits, as in 12,050 and 06:53:53,123Z */
     int are_single_values; /* in some cell, that mark is clearly inside one value, because a 0 follows it or the cell ends in Z */
     int any_mark;          /* at least one cell contains the mark */
-    int any_date;          /* at least one cell is a date of several words, such as 28 Apr 2026 */
     int have_names;        /* line 1 is a header with several names and no values */
     int are_moved;         /* some cell is not the start of the field that splitting at the mark would give for the same position */
     int follow_sign;       /* some cell follows the mark and a sign that may belong to the number, like 0.5 in "a,< 0.5" */
@@ -41,19 +39,6 @@ typedef struct ranked_cells {
 } ranked_cells;
 
 static int has_character(const st_plain_field *field, char wanted) { return memchr(field->text, wanted, field->length) != NULL; }
-
-/* Whether a word is an integer of up to four digits from `least` to `most`. A period may follow it, as in "28. 4. 2026". */
-static int is_integer_between(st_plain_field word, int least, int most) {
-    word.length -= word.length > 1 && word.text[word.length - 1] == '.';
-    if (word.length > 4) return 0;
-
-    int value = 0;
-    for (size_t i = 0; i < word.length; i++) {
-        if (!st_is_digit(word.text[i])) return 0;
-        value = 10 * value + (word.text[i] - '0');
-    }
-    return value >= least && value <= most;
-}
 
 static int is_one_word(st_plain_field field) {
     st_trim_blanks(&field.text, &field.length);
@@ -84,43 +69,6 @@ static int is_value(const st_dialect *dialect, const st_plain_field *text) {
     const int kind = st_cell_classify(&dialect->cells, text);
     if (kind == ST_LOOKS_DATE) return !has_character(text, ' ') || st_is_date(text->text, text->length);
     return kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED;
-}
-
-/* Whether a word is the name of a month, or its first three or more bytes, in English, German, Dutch or a major Romance language. */
-static int is_month_name(st_plain_field word) {
-    static const char *const names[] = {"january february march april may june july august september october november december",
-                                        "januar februar märz mrz mai juni juli oktober dezember",
-                                        "januari februari maart mrt mei augustus",
-                                        "janvier février mars avril juin juillet août septembre octobre novembre décembre",
-                                        "enero febrero marzo abril mayo junio julio agosto septiembre octubre noviembre diciembre",
-                                        "janeiro fevereiro março maio junho julho setembro outubro novembro dezembro",
-                                        "gennaio febbraio aprile maggio giugno luglio settembre ottobre dicembre"};
-    word.length -= word.length > 1 && word.text[word.length - 1] == '.';
-    if (word.length < 3) return 0;
-
-    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
-        for (const char *at = names[i]; *at != '\0'; at++)
-            if ((at == names[i] || at[-1] == ' ') && strncasecmp(at, word.text, word.length) == 0) return 1;
-    return 0;
-}
-
-/* A month in digits needs a leading 0 or a period, as in "28 04 2026" and "28. 4. 2026". Three plain integers may be anything. */
-static int is_month(st_plain_field word) {
-    if (!st_is_digit(word.text[0])) return is_month_name(word);
-    return is_integer_between(word, 1, 12) && (word.text[0] == '0' || has_character(&word, '.'));
-}
-
-/* Whether a cell is a date of several words, even one that --type date cannot read. "12 of 2000" and "2 GPUs 2048" are not. */
-static int is_spaced_date(st_plain_field cell) {
-    static const st_dialect blanks = {.delimiter = ' ', .line_end = '\n'};
-    st_trim_blanks(&cell.text, &cell.length);
-    if (!has_character(&cell, ' ')) return 0;
-    if (st_is_date(cell.text, cell.length)) return 1;
-
-    st_plain_fields words = st_plain_fields_of(&blanks, cell.text, cell.length);
-    st_plain_field day, month, year;
-    if (!st_plain_fields_next(&words, &day) || !st_plain_fields_next(&words, &month) || !st_plain_fields_next(&words, &year)) return 0;
-    return is_integer_between(day, 1, 31) && is_month(month) && is_integer_between(year, 1600, 2099);
 }
 
 int st_line_has_value(const st_dialect *dialect, const st_first_lines *lines, int at) {
@@ -204,7 +152,6 @@ OWN_FRAME ranked_cells summarize_ranked(const st_delimited_options *options, con
         found.are_moved |= !begins_field(lines->text + lines->records[at].start, &cell, mark, dialect.column);
         found.follow_sign |= follows_sign(lines->text + lines->records[at].start, &cell, mark);
         found.has_bare |= has_number && is_one_word(cell);
-        found.any_date |= is_marked && is_spaced_date(cell);
         found.any_mark |= has_character(&cell, mark);
         found.have_mark = found.have_mark && group != NULL;
         found.are_single_values |= group != NULL && (group[1] == '0' || cell.text[cell.length - 1] == 'Z');
@@ -454,8 +401,13 @@ OWN_FRAME void compare_with_whitespace(const st_delimited_options *options, cons
     }
     const ranked_cells marked = summarize_ranked(options, lines, dialect, mark);
     const int has_header = marked.have_names && spaced.have_names;
+    /* A tab, or a mark that sets off the selected name, is the delimiter whatever the cells hold. `uniq -c` indents its counts. */
+    const int is_declared = mark == '\t' || (!is_position(options->column) && !spaced.have_mark);
+    if (is_declared && marked.is_found && st_first_lines_width(dialect, lines, 0) > 1 && !are_indented(lines)) return;
     /* Keep tabs that split both a header and most rows, if whitespace would take the number from a different part of the row. */
     if (mark == '\t' && has_header && spaced.are_moved && is_common(dialect, lines)) return;
+    /* A spreadsheet pads its titles with tabs, so all lines are equally wide, and the name is found below them. */
+    if (mark == '\t' && !marked.is_found && !is_position(options->column) && even_field_count(dialect, lines) > 0) return;
     if (!marked.is_found && spaced.are_moved && summarize_below_titles(options, *text, lines, dialect).is_found) return;
     const int64_t even_fields = marked.is_found ? even_field_count(dialect, lines) : 0;
     /*
@@ -466,9 +418,6 @@ OWN_FRAME void compare_with_whitespace(const st_delimited_options *options, cons
     /* If the delimited header has the selected name, keep that column, even if its cells are not numbers. */
     const int is_named = marked.have_names && !is_position(options->column) && is_common(dialect, lines);
     if (is_named && takes_other_values && (mark != '\t' || even_fields > 0)) return;
-    /* As a number, the first word of a date is only its day or its year. Keep a named column whole, so that the reader reports it. */
-    const int would_cut_dates = marked.any_date && options->cells != ST_CELLS_DATES;
-    if (would_cut_dates && !is_position(options->column) && st_first_lines_width(dialect, lines, 0) > 1) return;
     /* A mark that splits the lines evenly, and is not inside numbers, is a real delimiter. Text in its ranked column is just bad data. */
     const int is_delimiter =
         even_fields > 0 && takes_other_values && !spaced.have_mark && !may_be_within_numbers(dialect, lines, even_fields);
