@@ -110,18 +110,17 @@ static void report_direction(const fft_args *want, const st_signal *signal) {
 }
 
 static int read_signal(const fft_args *want, st_input *input, st_signal *signal) {
-    const char *const column = want->text.options.column;
+    const char *const column = want->text.options.column, *const time = wants_times(want) ? want->time : NULL;
     const int is_table = column != NULL && (wants_times(want) || strchr(column, ',') != NULL);
     const st_input_options options = {.command = name,
                                       .path = want->path,
                                       .text = want->text.options,
-                                      .text_given = want->text.given                  ? want->text.given
-                                                    : want->time && wants_times(want) ? "time"
-                                                                                      : NULL,
+                                      .text_given = want->text.given || time == NULL ? want->text.given : "time",
                                       .again = is_table,
                                       .defers_text = is_table,
-                                      .time_column = wants_times(want) ? want->time : NULL,
+                                      .time_column = time,
                                       .allows_partial = want->output == NULL,
+                                      .refuses_totals = !want->text.has_total,
                                       .takes_complex = 1,
                                       .takes_wav = 1,
                                       .quiet = want->quiet};
@@ -130,7 +129,7 @@ static int read_signal(const fft_args *want, st_input *input, st_signal *signal)
     if (status != ST_CLI_OK) return status;
     if (needs_real && input->info.is_complex)
         return st_cli_usage(name, "%s: takes real numbers, and %s has complex ones; save array.real", needs_real, input->name);
-    if (want->time && wants_times(want) && !is_table) return st_cli_usage(name, "--time: names the times; add --column for the numbers");
+    if (time != NULL && !is_table) return st_cli_usage(name, "--time: names the times; add --column for the numbers");
     status = input->is_wav ? st_signal_read_wav(signal, input)
              : is_table    ? st_signal_read_table(signal, input)
                            : st_signal_read(signal, input);

@@ -7,6 +7,7 @@
 #include <math.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,7 +17,6 @@
 #include "io/input_files.h"
 #include "io/reading_notes.h"
 #include "io/spill.h"
-#include "io/total_row.h"
 #include "support/interrupt.h"
 #include "support/options.h"
 
@@ -358,6 +358,8 @@ void st_input_close(st_input *input) {
     st_input_files_end(input);
     st_key_encoder_close(input->options.text.encoder);
     input->options.text.encoder = NULL;
+    free(input->totals.rows);
+    input->totals.rows = NULL;
 }
 
 /* ---- reading --------------------------------------------------------------------------------------------------------
@@ -398,13 +400,7 @@ static st_status count_text(st_input *input, const st_delimited_block *text) {
     st_reading_notes_print(input, &info, text->count == 0);
     int64_t known = input->before.bytes + info.bytes - input->progress.done;
     st_progress_add(&input->progress, input->about.size < 0 ? text->count : known);
-    if (text->count > 0) {
-        const char *last;
-        int64_t length;
-        status = st_delimited_text(input->text, text->count - 1, ST_TEXT_RECORD, &last, &length);
-        input->ends_in_total = input->before.has_total || (status == ST_OK && st_is_total_row(last, length));
-    }
-    return status;
+    return ST_OK;
 }
 
 /* Whether m is the only unit so far, so that nothing shows that it means minutes. */
@@ -442,7 +438,10 @@ static int next_text(st_input *input, st_input_block *block) {
         if (has_guessed_minutes(input) && input->units.bare > 0) {
             return fail_m_suffix(input);
         }
-        int code = text.count == 0 ? st_input_files_next(input, &is_open) : ST_CLI_OK;
+        int code = st_last_totals_watch(input, &text);
+        if (code == ST_CLI_OK && text.count == 0) {
+            code = st_input_files_next(input, &is_open);
+        }
         if (code != ST_CLI_OK || st_cli_interrupted()) {
             return code != ST_CLI_OK ? code : ST_CLI_INTERRUPTED;
         }

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "io/last_totals.h"
 #include "spiraltorch/delimited.h"
 #include "spiraltorch/spiraltorch.h"
 #include "support/options.h"
@@ -33,6 +34,9 @@ typedef struct st_input_options {
     int32_t allows_partial;  /* Ctrl-C ends text from a pipe early, and the command goes on with what it has read */
     const char *time_column; /* another column that the command needs; NULL: none */
     const char *array_hint;  /* what the command takes, for an input that is no array; NULL: no hint */
+    int32_t refuses_totals;  /* a last record that looks like a total is an error; see last_totals.h */
+    int32_t selects;         /* it is one only if it is selected, so the command checks input.totals.rows once all is read */
+    int32_t ranks_groups;    /* --each */
     int32_t quiet;
 } st_input_options;
 
@@ -59,7 +63,7 @@ typedef struct st_input {
     st_input_units units;
     int32_t cells; /* how text is read, and in which unit: as the first file says that has one */
     char unit[8];
-    int32_t ends_in_total;    /* whether the last number so far stands in a row that adds up the others */
+    st_last_totals totals;
     st_dtype dtype;
     st_array_info info; /* arrays only */
     st_array_reader *array;
@@ -72,7 +76,6 @@ typedef struct st_input {
     struct {
         int64_t missing, unread, beyond, bytes;
         st_input_units units;
-        int32_t has_total;
     } before;     /* in the files before it */
     void *kept; /* strings of `about` */
 } st_input;

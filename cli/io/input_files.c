@@ -204,7 +204,6 @@ static void keep_counts(st_input *input) {
     input->before.beyond = input->beyond;
     input->before.units = input->units;
     input->before.bytes = input->progress.done;
-    input->before.has_total = input->ends_in_total;
 }
 
 /* The first file that has a unit sets it. Where that is one of time, the numbers before it are without one. */
@@ -244,7 +243,6 @@ int st_input_files_next(st_input *input, int *is_open) {
 
 int st_input_files_rewind(st_input *input) {
     input->records = input->missing = input->unread = input->first_unread = 0;
-    input->ends_in_total = 0;
     input->units = (st_input_units){0};
     st_input_take_unit(input, &input->about);
     input->progress.done = 0;

@@ -12,8 +12,13 @@ static void print(st_input *input, const char *note) {
     st_input_note(input, st_input_has_files(&input->options) ? input->options.paths[input->file] : NULL, note);
 }
 
-static void print_log_counts(st_input *input, const st_delimited_info *info) {
+static void print_counts(st_input *input, const st_delimited_info *info) {
     char note[256];
+    if (info->totals > 0) {
+        snprintf(note, sizeof note, "left out %lld %s", (long long)info->totals,
+                 info->totals == 1 ? "row that looks like a total" : "rows that look like totals");
+        print(input, note);
+    }
     if (info->non_records > 0) {
         snprintf(note, sizeof note, "skipped %lld %s %s, the first in line %lld", (long long)info->non_records,
                  info->non_records == 1 ? "line that is not a complete" : "lines that are not a complete",
@@ -35,7 +40,7 @@ void st_reading_notes_print(st_input *input, const st_delimited_info *info, int 
         input->noted_bytes = strlen(info->late_note);
     }
     if (!is_end) return;
-    print_log_counts(input, info);
+    print_counts(input, info);
     input->noted_files = input->file + 1;
     input->noted_bytes = 0;
 }

@@ -7,6 +7,7 @@
 
 static const char *const headers[] = {"auto", "yes", "no", NULL};    /* as ST_HEADER_* */
 static const char *const missing[] = {"skip", "error", "any", NULL}; /* as ST_MISSING_* */
+static const char *const totals[] = {"skip", "keep", NULL};
 static const char *const decimals[] = {"auto", ".", ",", NULL};
 static const char *const types[] = {"number", "date", "dmy", "mdy", "ymd", NULL}; /* the last three from ST_DAY_FIRST on */
 static const char *const m_suffixes[] = {"auto", "minutes", "milli", "meters", NULL};
@@ -28,10 +29,13 @@ int32_t st_text_setup_options(st_text_setup *text, st_option *options) {
         {"comment", 0, ST_OPTION_TEXT, "TEXT", "text: skip lines with this prefix, as in --comment '#'", &text->options.comment, 0, 0, NULL,
          NULL},
         {"missing", 0, ST_OPTION_WORD, "skip|error|any",
-         "text: skip empty cells, NA, NULL and similar (default); report\nthem as an error; or skip any cell that is not a number",
+         "text: skip empty cells, NA, NaN and similar (default); report\nthem as an error; or skip any cell that is not a number",
          &text->missing, 0, 0, missing, &text->has_missing},
         {"null", 0, ST_OPTION_TEXT, "CELL[,...]", "text: more values to treat as missing, such as -999,unknown", &text->options.null, 0, 0,
          NULL, NULL},
+        {"total", 0, ST_OPTION_WORD, "skip|keep",
+         "text: leave out the rows that look like totals, or take them as\ndata; required if the last row looks like one",
+         &text->keeps_totals, 0, 0, totals, &text->has_total},
         {"decimal", 0, ST_OPTION_WORD, "C", "text: the decimal separator, . or , (default: detected)", &text->decimal, 0, 0, decimals,
          NULL},
         {"thousands", 0, ST_OPTION_TEXT, "C", "text: the thousands separator, as in 1,234", &text->thousands, 0, 0, NULL, NULL},
@@ -88,6 +92,7 @@ static const char *first_given(const st_text_setup *text) {
            : options->comment     ? "comment"
            : text->missing        ? "missing"
            : options->null        ? "null"
+           : text->has_total      ? "total"
            : text->decimal        ? "decimal"
            : text->thousands      ? "thousands"
            : text->units          ? "units"
@@ -102,6 +107,7 @@ int st_text_setup_check(st_text_setup *text, const char *command) {
     options->struct_size = sizeof *options;
     options->header = text->header;
     options->missing = text->missing;
+    options->skips_totals = text->has_total && !text->keeps_totals;
     options->decimal = text->decimal ? *decimals[text->decimal] : 0;
     if (options->bucket && !options->by) {
         return st_cli_usage(command, "--bucket: requires a column of times; name it with --by, as in --by time");

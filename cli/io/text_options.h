@@ -6,7 +6,7 @@
 #include "spiraltorch/delimited.h"
 #include "support/options.h"
 
-enum { ST_TEXT_SETUP_OPTIONS = 13, ST_TEXT_BUCKET_OPTIONS = 2 };
+enum { ST_TEXT_SETUP_OPTIONS = 14, ST_TEXT_BUCKET_OPTIONS = 2 };
 
 typedef struct st_text_setup {
     st_delimited_options options; /* complete after st_text_setup_check; strings point into argv */
@@ -14,6 +14,7 @@ typedef struct st_text_setup {
     const char *delimiter, *thousands;
     int32_t header, missing, decimal, type, units, m_suffix; /* indices into keyword lists, or flags */
     int32_t has_missing;                                     /* --missing was given */
+    int32_t keeps_totals, has_total;                         /* the value of --total, and whether it was given */
 } st_text_setup;
 
 /* Writes ST_TEXT_SETUP_OPTIONS option definitions that parse into a zeroed `text`. Returns their count. */

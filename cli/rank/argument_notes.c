@@ -20,16 +20,14 @@ static int parse(const st_rank_job *job, const char *text, reading *found) {
     return st_delimited_parse(job->input.text, text, &found->value, &found->rest) == ST_OK;
 }
 
-/* Returns the only separator of a number if that could mark either thousands or a fraction, as in 1.125 and 1,125. Otherwise returns 0. */
-static char ambiguous_separator(const char *text) {
+/* Whether a number's only separator is a comma that could mark either thousands or a fraction, as in 1,125. */
+static int has_ambiguous_comma(const char *text) {
     const char *const first = text + strcspn(text, DIGITS ".,");
     const size_t before = strspn(first, DIGITS);
-    const char separator = first[before];
-    if (before == 0 || before > 3 || *first == '0' || (separator != '.' && separator != ',')) return 0;
+    if (before == 0 || before > 3 || *first == '0' || first[before] != ',') return 0;
 
     const char *const after = first + before + 1;
-    if (strspn(after, DIGITS) != 3 || strpbrk(after + 3, DIGITS) != NULL) return 0;
-    return separator;
+    return strspn(after, DIGITS) == 3 && strpbrk(after + 3, DIGITS) == NULL;
 }
 
 static int has_decimal_comma(const st_rank_job *job) {
@@ -39,16 +37,14 @@ static int has_decimal_comma(const st_rank_job *job) {
 
 static void note_separator(st_rank_job *job, const char *option, const char *text) {
     const st_delimited_options *stated = &job->input.options.text;
-    const char separator = ambiguous_separator(text);
-    if (separator == 0 || stated->decimal != 0 || stated->thousands != 0 || !has_decimal_comma(job)) return;
+    if (!has_ambiguous_comma(text) || stated->decimal != 0 || stated->thousands != 0 || !has_decimal_comma(job)) return;
 
     /* The text is rewritten, because the parsed value is in the base unit, which may not be that of the text. */
-    const char *const at = strchr(text, separator);
-    const char *const point = separator == ',' ? "." : "";
-    const char *const rule =
-        separator == ',' ? "comma marks a fraction, and the point thousands" : "point marks thousands, and the comma a fraction";
-    st_job_note(job, "%s %s was read as %.*s%s%s, because a decimal comma was detected; --decimal , states that: the %s", option, text,
-                (int)(at - text), text, point, at + 1, rule);
+    const char *const comma = strchr(text, ',');
+    st_job_note(job,
+                "%s %s was read as %.*s.%s, because a decimal comma was detected; --decimal , states that: the comma marks a fraction, and "
+                "the point thousands",
+                option, text, (int)(comma - text), text, comma + 1);
 }
 
 /* Whether a date begins with two different numbers that could each be the month, as 05/06/2024 does. */
@@ -99,21 +95,9 @@ void st_note_detected_unit(st_rank_job *job, const char *option, const char *tex
                     strcmp(unit, "s") == 0 ? "seconds" : unit, job->input.about.column, option, text, unit);
 }
 
-static int has_comma_between_digits(const char *list) {
-    for (const char *comma = strchr(list, ','); comma != NULL; comma = strchr(comma + 1, ','))
-        if (comma > list && strspn(comma - 1, DIGITS) > 0 && strspn(comma + 1, DIGITS) > 0) return 1;
-    return 0;
-}
-
 void st_note_null_numbers(st_rank_job *job) {
     const char *list = job->input.options.text.null;
     if (list == NULL || job->input.cells == ST_CELLS_NONE) return;
-
-    if (has_comma_between_digits(list) && has_decimal_comma(job))
-        st_job_note(job,
-                    "--null %s was split into several values, although the cells have a decimal comma; write -999,9 as -9999e-1, or put a "
-                    "space after a comma that separates values",
-                    list);
 
     while (*(list += strspn(list, ", ")) != '\0') {
         char marker[64];

@@ -8,13 +8,13 @@
 
 #include "rank/rank_job.h"
 
-/* Prints a note for a number such as 1.125 if a decimal comma was detected, and for a date such as 05/06/2024 if its order was. */
+/* Prints a note for a number such as 1,125 if a decimal comma was detected, and for a date such as 05/06/2024 if its order was. */
 void st_note_detected_notation(st_rank_job *job, const char *option, const char *text);
 
 /* Prints a note for a bare number, or a time such as 12:00, among durations. Zero and the infinities are the same in every unit. */
 void st_note_detected_unit(st_rank_job *job, const char *option, const char *text);
 
-/* Prints both kinds of note for each number of --null, and another if one of its commas could be a decimal comma. */
+/* Prints both kinds of note for each number of --null. */
 void st_note_null_numbers(st_rank_job *job);
 
 #endif

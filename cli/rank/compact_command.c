@@ -308,6 +308,7 @@ int st_cli_compact(int argc, char **argv) {
         return status;
     }
     run.job.quiet = setup.input.quiet;
+    setup.input.selects = 1;
     st_interrupt_watch();
     status = execute(&run, &setup);
     st_job_close(&run.job);

@@ -23,11 +23,14 @@ static int parse_bound(const st_rank_job *job, const char *option, const char *t
     found->value = open;
     found->rest = open > 0 ? UINT32_MAX : 0;
     if (!text) return ST_CLI_OK;
-    if (st_delimited_parse(job->input.text, text, &found->value, &found->rest) != ST_OK)
-        return st_cli_usage(job->command, "%s: '%s' is not a number in the format of %s", option, text, job->input.name);
-    if (isnan(found->value))
+
+    double plain;
+    if (st_parse_element(text, ST_F64, &plain) == ST_OK && isnan(plain))
         return st_cli_usage(job->command, "%s: NaN is not a bound, because nothing compares with it; give a number, inf or -inf", option);
-    return ST_CLI_OK;
+    if (st_delimited_parse(job->input.text, text, &found->value, &found->rest) == ST_OK) return ST_CLI_OK;
+
+    st_input_note(&job->input, option, st_last_message());
+    return ST_CLI_USAGE;
 }
 
 /*
@@ -109,6 +112,10 @@ int st_compact_text(st_rank_job *job, const st_setup *setup, const char *lower_t
         if (status != ST_CLI_OK || block.count == 0) break;
     }
     st_entries_free(&list);
+    for (int32_t i = 0; i < job->input.totals.count && status == ST_CLI_OK; i++) {
+        const st_last_total *total = &job->input.totals.rows[i];
+        if (is_within(&lower, &upper, total->value, total->rest)) status = st_last_total_refuse(&job->input, total);
+    }
     if (status == ST_CLI_OK) status = st_text_out_end_row(&job->text_out, NULL);
     if (status == ST_CLI_OK) status = st_text_out_finish(&job->text_out);
     if (status == ST_CLI_OK && !has_unit_at_start) note_bounds(job, st_note_detected_unit, lower_text, upper_text);

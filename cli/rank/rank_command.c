@@ -216,8 +216,8 @@ int st_cli_rank(int argc, char **argv) {
         {"unsorted", 0, ST_OPTION_FLAG, NULL, "return the elements in index order instead of rank order", &unsorted, 0, 0, NULL,
          NULL},
         {"nan", 0, ST_OPTION_WORD, "RULE",
-         "where NaN ranks: greatest (default), least, last (after all\nnumbers), or error", &job.nan_rule, 0, 0,
-         st_setup_nan_rules, &job.nan_given},
+         "where NaN ranks: greatest, least, last (after all numbers), or\nerror; default: greatest in arrays, and missing in text",
+         &job.nan_rule, 0, 0, st_setup_nan_rules, &setup.nan_given},
         {"by", 0, ST_OPTION_TEXT, "NAME|N[,...]", "text: select within each group of records that agree in these columns, such as host,day",
          &setup.text.options.by, 0, 0, NULL, NULL},
         {"each", 0, ST_OPTION_TEXT, "STATISTIC",
@@ -285,6 +285,9 @@ int st_cli_rank(int argc, char **argv) {
     job.order = unsorted ? ST_UNSORTED : ST_SORTED;
     job.quiet = setup.input.quiet;
     setup.input.again = !job.each && st_job_is_middle(&job);
+    setup.input.selects = job.kind != ST_MIDK && !setup.input.again;
+    setup.input.ranks_groups = job.each != ST_EACH_NONE;
+    job.nan_given = setup.nan_given;
     job.width = is_window ? job.hi - job.lo : job.k;
     st_interrupt_watch();
     status = execute(&job, &setup);

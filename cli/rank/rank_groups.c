@@ -227,6 +227,15 @@ static void show_names(st_rank_job *job) {
 
 static const char *fields_of(const void *entries, int64_t at) { return ((const st_entries *)entries)->texts[at]; }
 
+static int check_totals(const grouping *run, const st_entries *best) {
+    st_input *input = &run->job->input;
+    for (int32_t i = 0; run->counts != NULL && i < input->totals.count; i++) {
+        const st_last_total *total = &input->totals.rows[i];
+        if (st_entries_have(best, run->counts[total->group].record)) return st_last_total_refuse(input, total);
+    }
+    return ST_CLI_OK;
+}
+
 static int give(grouping *run) {
     st_rank_job *job = run->job;
     st_running_topk_rules rules;
@@ -241,6 +250,7 @@ static int give(grouping *run) {
     for (int64_t i = 0; i < groups && status == ST_CLI_OK; i++)
         if (i != run->first) status = keep(run, &rules, &keeper, i);
     if (status == ST_CLI_OK) status = st_running_topk_cut(&rules, &keeper);
+    if (status == ST_CLI_OK) status = check_totals(run, &keeper.entries);
     int64_t *order = status == ST_CLI_OK ? st_running_topk_order(&rules, &keeper, lo, job->order == ST_SORTED, &count, &status) : NULL;
     const int has_nan_first = order && count > 0 && rules.is_nan_first && isnan(keeper.entries.values[order[0]]);
     if (order && job->input.options.text.bucket && st_sort_by_time(order, count, fields_of, &keeper.entries) != 0) status = no_memory(run);
@@ -248,7 +258,10 @@ static int give(grouping *run) {
         show_names(job);
         status = st_text_out_piece(&job->text_out, NULL, &keeper.entries, order, count);
         if (status == ST_CLI_OK) status = st_text_out_end_row(&job->text_out, NULL);
-        if (status == ST_CLI_OK) st_text_notes(job, has_nan_first);
+        if (status == ST_CLI_OK) st_text_notes(job);
+        /* Without --nan, no cell is NaN, but a sum of both infinities is. */
+        if (status == ST_CLI_OK && has_nan_first && !job->nan_given)
+            st_job_note(job, "NaN ranks above all numbers; --nan last puts it after them");
     }
     free(order);
     st_entries_free(&keeper.entries);

@@ -15,7 +15,7 @@ const char st_setup_notes[] =
     "  .npy    1 to 8 axes, in C or Fortran order; write file.npz:name for an array in an archive\n"
     "  raw     binary in the machine's byte order, with --dtype and --cols\n\n"
     "Delimiters, quotes and headers are detected. Text and .npy may be compressed (.gz, .zst, .zip), and\n"
-    "text may be UTF-16. The dtypes are f32 f64 f16 bf16 i8 u8 i16 u16 i32 u32 i64 u64.\n\n"
+    "text may be UTF-16 with a byte-order mark. The dtypes are f32 f64 f16 bf16 i8 u8 i16 u16 i32 u32 i64 u64.\n\n"
     "Without -o, each output line has the row, position, index and value. The output is a table on a\n"
     "terminal, and tab-separated in a pipe.\n";
 
@@ -105,7 +105,9 @@ int st_setup_check(st_setup *setup) {
         return status;
     }
     setup->text.options.threads = (int32_t)setup->threads;
+    setup->text.options.nan_is_missing = !setup->nan_given;
     setup->input.text = setup->text.options;
+    setup->input.refuses_totals = !setup->text.has_total;
     setup->input.lines = setup->lines;
     setup->input.text_given = setup->lines ? "lines" : setup->text.given;
     if (st_options_dtype(setup->command, "--dtype", setup->dtype, &setup->input.dtype) != ST_CLI_OK) {

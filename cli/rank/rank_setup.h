@@ -21,7 +21,7 @@ typedef struct st_setup {
     int32_t json;
     int32_t lines; /* text: whole records come out */
     int32_t names; /* of the columns, above lines in a pipe too */
-    int32_t axis_given, threads_given;
+    int32_t axis_given, threads_given, nan_given;
 } st_setup;
 
 extern const char st_setup_notes[];

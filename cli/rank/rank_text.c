@@ -2,8 +2,6 @@
 /* rank_text.c - top-k of text input of unknown length, over all records or per group. */
 #include "rank/rank_text.h"
 
-#include <math.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "rank/argument_notes.h"
@@ -20,7 +18,6 @@ typedef struct text_run {
     const st_running_topk_rules *rules;
     int64_t lo;
     st_groups *groups;
-    atomic_int nan_first; /* set once a NaN has ranked first in any output row, so that a note about --nan can be printed */
 } text_run;
 
 /* ---- reading ------------------------------------------------------------------------------------------------------ */
@@ -32,13 +29,20 @@ static int read_row(const st_running_topk_rules *rules, const st_texts_wanted *w
     return status == ST_CLI_OK ? st_running_topk_cut(rules, row) : status;
 }
 
+/* A total that is among the best records is either printed, or shifts the ranks of a window. */
+static int check_totals(st_input *input, const st_running_topk *row, const st_groups *groups) {
+    for (int32_t i = 0; i < input->totals.count; i++) {
+        const st_last_total *total = &input->totals.rows[i];
+        const st_running_topk *keeper = total->group < 0 ? row : &groups->keepers[total->group];
+        if (st_entries_have(&keeper->entries, total->record)) return st_last_total_refuse(input, total);
+    }
+    return ST_CLI_OK;
+}
+
 /* ---- output ------------------------------------------------------------------------------------------------------- */
 
 static int64_t *order_row(text_run *run, const st_running_topk *keeper, int64_t *count, int *status) {
-    int64_t *order = st_running_topk_order(run->rules, keeper, run->lo, run->job->order == ST_SORTED, count, status);
-    if (order && *count > 0 && keeper->entries.values && run->rules->is_nan_first && isnan(keeper->entries.values[order[0]]))
-        run->nan_first = 1;
-    return order;
+    return st_running_topk_order(run->rules, keeper, run->lo, run->job->order == ST_SORTED, count, status);
 }
 
 /* Prints the results of one row or group. If is_measured is set, prints nothing, and only widens the table's columns to fit them. */
@@ -96,7 +100,7 @@ static int output_groups(text_run *run) {
 int st_text_give(const st_running_topk_rules *rules, int64_t lo, st_running_topk *row, st_groups *groups) {
     text_run run = {.job = rules->job, .rules = rules, .lo = lo, .groups = groups};
     const int status = run.job->input.about.by_count > 0 ? output_groups(&run) : output_row(&run, row, NULL, 0);
-    if (status == ST_CLI_OK) st_text_notes(run.job, run.nan_first);
+    if (status == ST_CLI_OK) st_text_notes(run.job);
     return status;
 }
 
@@ -127,15 +131,13 @@ void st_text_note_missing(st_rank_job *job) {
     if (input->beyond > 1) {
         st_job_note(job, "%lld integers are beyond 64 bits; those that round to the same double count as equal", (long long)input->beyond);
     }
-    if (input->ends_in_total) st_job_note(job, "the last record looks like a total, but is ranked like any other");
 }
 
-void st_text_notes(st_rank_job *job, int is_nan_first) {
+void st_text_notes(st_rank_job *job) {
     st_text_note_missing(job);
     st_text_note_units(job, job->text_out.options.prefix != NULL);
 
     if (job->input.records == 0) st_job_note(job, "%s has no numbers", job->input.name);
-    if (is_nan_first && !job->nan_given) st_job_note(job, "NaN ranks above all numbers; --nan last puts it after them");
 }
 
 int st_job_text(st_rank_job *job) {
@@ -157,6 +159,7 @@ int st_job_text(st_rank_job *job) {
     rules.least = has_groups ? MIN_BUFFER_PER_GROUP : MIN_BUFFER_UNGROUPED;
 
     int status = has_groups ? st_group_topk_read(&rules, &wanted, &groups) : read_row(&rules, &wanted, &row);
+    if (status == ST_CLI_OK) status = check_totals(&job->input, &row, &groups);
     if (status == ST_CLI_OK) status = st_note_similar_keys(job, &groups);
     if (status == ST_CLI_OK) status = st_text_give(&rules, lo, &row, &groups);
 

@@ -24,10 +24,10 @@ int st_job_middle(st_rank_job *job);
 /* Writes what was kept of each group, or else of the one row, from rank `lo` on, and then the notes. */
 int st_text_give(const st_running_topk_rules *rules, int64_t lo, st_running_topk *row, st_groups *groups);
 
-/* After reading, reports how many records had no number, and whether the last one looks like a total. */
+/* After reading, reports how many records had no number. */
 void st_text_note_missing(st_rank_job *job);
 
-/* The same, and also reports an input without numbers, or a NaN that ranked first. */
-void st_text_notes(st_rank_job *job, int is_nan_first);
+/* The same, and also reports an input without numbers. */
+void st_text_notes(st_rank_job *job);
 
 #endif

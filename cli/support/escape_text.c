@@ -81,6 +81,13 @@ static inline int put_character(st_name_form form, int is_quoted, const char *te
 
 size_t st_name_format(st_name_form form, const char *text, int64_t length, char *to) {
     const int is_quoted = needs_quotes(form, text, length);
+
+    /* Nearly all output takes this loop, in which each byte stays one byte. */
+    if (form == ST_NAME_IN_PIPE && !is_quoted) {
+        for (int64_t at = 0; at < length; at++) to[at] = (unsigned char)text[at] <= '\r' && is_separator(text[at]) ? ' ' : text[at];
+        return (size_t)length;
+    }
+
     size_t used = 0;
     int taken;
     if (is_quoted) to[used++] = '"';

@@ -74,6 +74,12 @@ void st_entries_cut(st_entries *list, int64_t count) {
     list->count = count < list->count ? count : list->count;
 }
 
+int st_entries_have(const st_entries *list, int64_t record) {
+    for (int64_t i = 0; i < list->count; i++)
+        if (list->records[i] == record) return 1;
+    return 0;
+}
+
 void st_entries_free(st_entries *list) {
     st_entries_cut(list, 0);
     free(list->values);

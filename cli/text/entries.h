@@ -32,6 +32,9 @@ void st_entries_move(st_entries *list, int64_t to, int64_t from);
 /* Truncates the list to at most `count` entries, and frees the text of those that are removed. */
 void st_entries_cut(st_entries *list, int64_t count);
 
+/* Whether the list has an entry for this record. */
+int st_entries_have(const st_entries *list, int64_t record);
+
 void st_entries_free(st_entries *list);
 
 /* ---- texts -------------------------------------------------------------------------------------------------------- */

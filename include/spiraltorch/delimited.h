@@ -68,7 +68,7 @@ typedef struct st_delimited_options {
                              date column and a time column, separated by a comma */
     const char *show;     /* comma-separated names or positions of columns to return as text; NULL: none. Unless a column has
                              that name, "9-" means the raw record from field 9 on, and "file" means the file's path */
-    const char *by;       /* more text columns, given like `show`, to group by */
+    const char *by;       /* more text columns, given like `show`, to group by; unquoted spaces around their text are removed */
     const char *null;     /* comma-separated extra markers for missing values; numbers match in any spelling; NULL: none */
     int64_t first_record; /* number of the first record, for a file that continues earlier files */
     int32_t day;          /* ST_DAY_AUTO (detect from the first lines), ST_DAY_FIRST, ST_MONTH_FIRST or ST_YEAR_FIRST */
@@ -80,7 +80,7 @@ typedef struct st_delimited_options {
     const char *time_format;
     /*
      * Nonzero: records are consecutive samples. Unless missing cells are rejected, a line that was cut short is then a missing record, and
-     * an occasional empty line in a file with one column takes a record number.
+     * so is an empty line in a file with one column, unless one follows every record. If they are rejected, such a line is an error.
      */
     int32_t is_series;
     /*
@@ -101,6 +101,13 @@ typedef struct st_delimited_options {
      */
     const char *bucket;
     const char *epoch; /* with `bucket`: the unit of Unix times, "s", "ms", "us" or "ns"; NULL: by their digits, with a late note */
+
+    int32_t nan_is_missing; /* nonzero: a cell such as nan or NaN is missing, like NA; 0: it is a number */
+    /*
+     * Nonzero: skip the rows of a table that look like totals, and count them. Such a row has a digit and a word like Total or Sum, and no
+     * other word of over three letters. It takes a record number, except in a series.
+     */
+    int32_t skips_totals;
 } st_delimited_options;
 
 /* The detected format, and running counts. The reader owns the strings, which are valid until it is closed. */
@@ -151,6 +158,7 @@ typedef struct st_delimited_info {
     int64_t non_records;      /* lines of a log so far that are neither records nor empty */
     int64_t first_non_record; /* line number of the first; 0: none */
     int64_t without_key;      /* numbers so far with an empty key: a log lacks a field of `by` or has null, or a time is missing */
+    int64_t totals;           /* rows so far that options.skips_totals skipped */
 } st_delimited_info;
 
 /* A block of numbers, in file order. The pointers are valid until the next call of st_delimited_next, _rewind or _close. */
@@ -162,11 +170,14 @@ typedef struct st_delimited_block {
                                in seconds). NULL: all 0. Comparing (value, rest) pairs gives the exact order */
     const int64_t *records; /* 0-based record numbers; records with missing cells count, but empty lines and the header do not */
     const int32_t *codes;   /* the group of each number, from options.encoder; NULL without one */
+    int32_t ends_in_total;  /* the last number is in a row that looks like a total (see skips_totals), and is not the first record */
+    int32_t key_is_total;   /* with ends_in_total and `codes`: the word that makes it look so is in a column of `by` */
 } st_delimited_block;
 
 /*
  * Opens a file; "-" is standard input. Free *reader with st_delimited_close. Errors:
- * - ST_E_ARGUMENT: an invalid option, an unknown column, or several columns and none selected. The message lists the columns.
+ * - ST_E_ARGUMENT: an invalid option, or an ambiguous marker in `null`. Also an unknown column, or several columns and none selected; the
+ *   message then lists the columns.
  * - ST_E_FORMAT: the first lines are malformed.
  * - ST_E_IO, ST_E_MEMORY.
  */
@@ -177,7 +188,8 @@ ST_API st_status st_delimited_get_info(const st_delimited *reader, st_delimited_
 
 /*
  * Reads the next block, of at most 65,536 numbers. ST_E_FORMAT names the file, line and field. Its causes are a non-numeric cell, more
- * fields than the first line has, a line over the limit, or an unclosed quote. ST_E_ARGUMENT at the end of a log names a field
+ * fields than the first line has, a line over the limit, an unclosed quote, or a cell with two readings: 1,234; 2.500 where numbers may
+ * have decimal commas; 0.3 among percentages; or 2 GB below 900 KB without ST_CELLS_UNITS. ST_E_ARGUMENT at the end of a log names a field
  * that no record has. After an error, every later call returns the same error.
  */
 ST_API st_status st_delimited_next(st_delimited *reader, st_delimited_block *block);
@@ -197,7 +209,8 @@ ST_API st_status st_delimited_line(const st_delimited *reader, int64_t at, int64
 
 /*
  * Parses a NUL-terminated string like a cell of the numeric column, so that a bound can be given in the file's own notation.
- * Errors: ST_E_ARGUMENT (the text is not a number, is a missing value, or is ambiguous).
+ * Errors: ST_E_ARGUMENT if the text is not a number, is a missing value, or is ambiguous. It is also ambiguous if it is like 1.125 beside a
+ * detected decimal comma, like 12:00 among cells such as 09:00:00, or a bare number among durations with several units.
  */
 ST_API st_status st_delimited_parse(const st_delimited *reader, const char *text, double *value, uint32_t *rest);
 

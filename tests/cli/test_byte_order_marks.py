@@ -27,3 +27,12 @@ def test_a_json_document_is_named() -> None:
 def test_rules() -> None:
     assert run("kdsl", "fmt", "-", input=MARK * 2 + "mk: 1", check=0).out == "mk: 1;\n"
     assert run("kdsl", "fmt", "-", input=MARK * 2 + "mk: tle").err == run("kdsl", "fmt", "-", input="mk: tle").err
+
+
+def test_the_error_for_a_header_in_another_code_page():
+    text = "размер,город\n5,Тверь\n9,Омск\n"
+    command = ("quantile", "-p", "max", "--column")
+    message = run(*command, "размер", input=text.encode("cp1251"), check=2).err
+    assert "its header is not UTF-8; save it as UTF-8, or give a position" in message
+    assert run(*command, "размер", input=text, check=0).out == run(*command, 1, input=text.encode("cp1251"), check=0).out == "9\n"
+    assert "UTF-8" not in run(*command, "вес", input=text, check=2).err

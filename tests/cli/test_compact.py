@@ -52,7 +52,7 @@ def test_lines_and_labels():
     text = "name,size\na,3\nb,nan\nc,1\nd,2\n"
     out = run("compact", "--lower", 2, "--upper", 3, "--column", "size", "--show", "name", "-", input=text, check=0).out
     assert out == "0\t0\ta\t3\n0\t1\td\t2\n"
-    found = answer("compact", "--lower", 2, "--column", "size", "--show", "name", "-", input=text)
+    found = answer("compact", "-q", "--lower", 2, "--column", "size", "--show", "name", "-", input=text)
     assert found == {"rows": 1, "counts": [2], "indices": [[0, 3]], "values": [[3, 2]], "labels": [["a", "d"]]}
 
 
@@ -66,7 +66,7 @@ def test_one_bound_and_no_match():
 
 def test_bounds_that_are_none():
     assert "--lower" in error("compact", "-", input="1\n", status=2)
-    assert "--lower: 'x'" in error("compact", "--lower", "x", "-", input="1\n", status=2)
+    assert '--lower: "x"' in error("compact", "--lower", "x", "-", input="1\n", status=2)
     assert "--upper: NaN" in error("compact", "--upper", "nan", "-", input="1\n", status=2)
     raw = ["--dtype", "u8", "--cols", 2, "-"]
     assert "--upper: '256' is not a valid u8" in error("compact", "--upper", 256, *raw, input="ab", status=2)

@@ -75,8 +75,8 @@ def test_a_truncated_printout_is_named():
 def test_spaces_do_not_override_a_real_delimiter_silently():
     assert '"< 0.5" is a bound, not a number' in error("topk", "-k", 1, "-c", "ppm", "-", input="id\tppm\na\t< 0.5\nb\t> 9\n", status=1)
     assert '"low" is not a number' in error("topk", "-k", 1, "-c", "level", "-", input="room\tlevel\nlab 1\tlow\nlab 2\thigh\n", status=1)
-    for text, column in (("mass\tid\n1 t\ta\n5 kg\tb\n", "mass"), ("1 t\ta\n5 kg\tb\n", 1), ("a,< 0.5\nb,> 0.1\n", 2)):
-        assert "--delimiter" in run("topk", "-k", 1, "-c", column, "-", input=text, check=0).err
+    assert "different unit" in error("topk", "-k", 1, "-c", 1, "-", input="1 t\ta\n5 kg\tb\n", status=1)
+    assert "--delimiter" in run("topk", "-k", 1, "-c", 2, "-", input="a,< 0.5\nb,> 0.1\n", check=0).err
     done = run("quantile", "-p", "max", "-c", 1, "-", input="      3 a\tb\n     12 c\td\n", check=0)  # uniq -c
     assert (done.out, done.err) == ("12\n", "")
 
@@ -126,9 +126,9 @@ def test_keys_that_differ_by_surrounding_spaces(command):
         assert len(done.out.splitlines()) == 2
         return done.err
 
-    assert '"mo,web " and another key differ only by surrounding spaces' in said("web", "web ")
-    assert "surrounding spaces" in said(" web", "web\t") and "surrounding spaces" in said("web\N{NO-BREAK SPACE}", "web")
-    assert said(" web", " db") == said("w eb", "web") == said("web", "web ", "--quiet") == ""
+    assert '"mo,web " and another key differ only by surrounding spaces' in said("web", '"web "')
+    assert "surrounding spaces" in said('" web"', '"web\t"') and "surrounding spaces" in said("web\N{NO-BREAK SPACE}", "web")
+    assert said(" web", " db") == said("w eb", "web") == said("web", '"web "', "--quiet") == ""
     assert '"mo,Zürich" and another key differ only in Unicode normalization form' in said("Zürich", "Zu\u0308rich")
     assert said("Zürich", "Zo\u0308rich") == said("Zurich", "Zu\u0308rich") == said("Zürich", "Zu\u0308rich", "--quiet") == ""
 
@@ -208,3 +208,14 @@ def test_the_comma_before_milliseconds_is_no_delimiter(line, key):
 @pytest.mark.parametrize(("line", "is_noted"), [("12:00:00,200 OK,/a", True), ("12:00:00,200 INFO /a", False)])
 def test_a_note_if_such_a_log_may_be_csv(line, is_noted):
     assert ("--delimiter , splits lines" in run("topk", "--by", 2, "--each", "count", input=f"{line}\n" * 3, check=0).err) == is_noted
+
+
+@pytest.mark.parametrize("line", ["{key},{n}", "{n},{key}", "{key}\t{n}", "{n};{key}"])
+def test_unquoted_spaces_are_no_part_of_a_key(line):
+    keys = ["Oslo", "Oslo ", " Oslo", "  Oslo  ", '"Oslo"', "Rome"] * 3
+    text = "".join(line.format(key=key, n=n) + "\n" for key, n in [("city", "n"), *((key, 1) for key in keys)])
+    assert counts(text, "-c", "n", by="city") == ([("Oslo", 15), ("Rome", 3)], "")
+
+
+def test_nor_of_a_whole_line():
+    assert counts("New York \nNew York\nLa Paz\n", "--header", "no", by="1-")[0] == [("New York", 2), ("La Paz", 1)]

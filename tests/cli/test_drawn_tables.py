@@ -67,24 +67,42 @@ def test_dashes_and_counts_within_a_row_are_data(form):
     assert ranked(text, "--by", "home town", "--each", "count") == [("3 rows", 2), ("--", 1)]
 
 
-def test_positions_that_count_the_outer_bar_stay_and_get_a_note():
-    done = run("topk", "-k", 1, "-c", 3, "--show", 2, input=draw("markdown"), check=0)
-    assert done.out == "0\t0\tRome\t2024\n"
-    assert '--column was taken as "year", not as "ms"; --column NAME' in done.err
-    assert '--show was taken as "home town", not as "year"' in done.err
-    assert '--column was taken as "ms";' in run("topk", "-k", 1, "-c", 4, input=draw("markdown"), check=0).err
+SELECTIONS = [
+    *(f"-c {column}{more}" for column in ("city", "year", "ms", 1, 2, 3, 4, 5, -1, -2, -3, -4) for more in ("", " --missing any")),
+    *(f"-c ms {option} {column}" for option in ("--by", "--show") for column in ("city", "year", "ms", 1, 2, 3, 4, -1, -2, -3, -4)),
+]
+
+
+@pytest.mark.parametrize("selection", SELECTIONS)
+@pytest.mark.parametrize("first_city", ["Oslo", "New York"])
+def test_a_drawn_table_reads_as_csv(first_city, selection):
+    def result(text):
+        done = run("topk", "-k", 2, *selection.split(), input=text)
+        return done.returncode, done.out
+
+    names, rows = ("city", "year", "ms"), [(first_city, 2021, 87), ("Rome", 2024, 19), ("Bern", 2022, 41), ("Rome", 2023, 30)]
+    expected = result("".join("{},{},{}\n".format(*row) for row in [names, *rows]))
+    forms = ["markdown", "psql", "mysql", "grid", "rst", "sqlite3"]
+    assert {form: result(draw(form, rows, names)) for form in forms} == dict.fromkeys(forms, expected)
+
+
+@pytest.mark.parametrize("form", ["markdown", "mysql", "sqlite3"])
+def test_messages_count_no_borders(form):
+    assert error("topk", "-c", 4, input=draw(form), status=2).endswith("has 3: home town, year, ms")
+    assert "field 1 (home town)" in error("topk", "-c", 1, input=draw(form), status=1)
+    assert '"ms", 2 and 3;' in error("topk", "-c", "ms", input=draw(form, names=("city", "ms", "ms")), status=2)
 
 
 @pytest.mark.parametrize("form", ["markdown", "psql", "mysql", "rst", "sqlite3"])
-def test_other_positions_count_the_visible_columns(form):
+def test_positions_count_the_visible_columns(form):
     text = draw(form, [("Oslo", 2021, 87), ("Rome", 2024, 19)], ("city", "year", "ms"))
     assert ranked(text, "-c", 2, "--show", 1) == [("Rome", 2024), ("Oslo", 2021)]
     assert ranked(text, "-c", -1, "--show", -3)[0] == ("Oslo", 87)
 
 
-def test_a_position_stays_if_its_first_cells_are_empty():
+def test_a_position_whose_first_cells_are_empty():
     text = draw("markdown", [("Rome", "", 1)] * 120 + [("Oslo", 2024, 2)])
-    assert run("quantile", "-p", "max", "-c", 3, input=text, check=0).out == "2024\n"
+    assert run("quantile", "-p", "max", "-c", 2, input=text, check=0).out == "2024\n"
 
 
 @pytest.mark.parametrize(
@@ -92,19 +110,18 @@ def test_a_position_stays_if_its_first_cells_are_empty():
     [
         ("city  ms\nOslo   5\nRome  NA\n----  --\nBern   7\n", 2, [7, 5]),
         ("city ms\n---- --\nAmsterdam 5\nRome 7\n", "ms", [7, 5]),
-        ("n      id city\n------ -- ----\n12 new  1 Oslo\n7       2 Rome\n", "n", [12, 7]),
         ("----  --\nOslo   5\nRome   7\n----  --\n", 2, [7, 5]),
         ("+---+---+\n| 5 | a |\n+---+---+\n| 7 | b |\n+---+---+\n", 1, [7, 5]),
         ('ms,text\n5,"see\n| ms | b |\n|---|---|\n| 1 | 2 |\n| 3 | 4 |"\n7,x\n', "ms", [7, 5]),
         ("# Results\n\n" + draw("markdown"), "ms", [87, 41, 19]),
     ],
-    ids=["late rule", "underlined names", "remark", "no header", "grid without header", "within CSV", "title"],
+    ids=["late rule", "underlined names", "no header", "grid without header", "within CSV", "title"],
 )
 def test_a_rule_hides_no_record(text, column, values):
     assert answer("topk", "-k", 9, "-c", column, "-q", input=text)["values"] == [values]
 
 
-@pytest.mark.parametrize(("text", "column"), [("a|9\n---|---\nb|2\nc|3\n", 2), ("| a | 9 |\n|---|---|\n| b | 2 |\n| c | 3 |\n", 3)])
+@pytest.mark.parametrize(("text", "column"), [("a|9\n---|---\nb|2\nc|3\n", 2), ("| a | 9 |\n|---|---|\n| b | 2 |\n| c | 3 |\n", 2)])
 def test_a_number_above_the_rule_is_a_name_with_a_note(text, column):
     options = ["quantile", "-p", "max", "-c", column]
     done = run(*options, input=text, check=0)
@@ -134,10 +151,9 @@ def test_the_inner_bars_of_psql_are_no_columns():
     assert ranked(text, "-c", 3, "--show", 1)[0] == ("Rome", 9)
 
 
-def test_a_position_that_only_a_later_row_has_as_a_word_keeps_the_header():
-    text = draw("mysql", [("Rome", 2020, 5), ("New York", 2021, 7)], ("city", "year", "ms")).partition("3 rows")[0]
-    done = run("topk", "-k", 3, "-c", -2, "--by", 8, "--lines", input=text, check=0)
-    assert [line.split()[1] for line in done.out.splitlines()] == ["city", "Rome", "New"]
+def test_a_remark_is_part_of_its_cell():
+    text = "n      id city\n------ -- ----\n12 new  1 Oslo\n7       2 Rome\n"
+    assert '"12 new" is not a number' in error("topk", "-c", "n", input=text, status=1)
 
 
 def test_tabs_after_a_rule_are_no_columns():
@@ -159,8 +175,8 @@ def test_grades_of_plus_signs_are_no_rule(text):
     assert ranked(text, "--by", "a", "--each", "count", "-q")[0] == ("+++", 2)
 
 
-def test_the_last_word_stays_a_word_below_a_rule():
-    assert ranked("ms cmd\n-- ---\n 5 a b c\n 6 d e f\n", "-c", 1, "--show", -1) == [("f", 6), ("c", 5)]
+def test_the_last_position_is_a_whole_cell():
+    assert ranked("ms cmd\n-- ---\n 5 a b c\n 6 d e f\n", "-c", 1, "--show", -1) == [("d e f", 6), ("a b c", 5)]
 
 
 def test_a_rule_beyond_the_limits_leaves_the_words():

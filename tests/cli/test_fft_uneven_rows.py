@@ -66,3 +66,30 @@ def test_jitter_is_no_loss(rate, jitter):
 def test_months_are_no_loss():
     months = [f"{1850 + row // 12}-{row % 12 + 1:02}-01" for row in ROWS]
     assert strongest_density(table(months, TONE), "-c x --rate 1000") == pytest.approx(120, abs=2)
+
+
+def series(is_lost, header=""):
+    return header + "".join("\n" if is_lost(row) else f"{TONE[row]}\n" for row in ROWS)
+
+
+@EVEN_OUTPUTS
+@pytest.mark.parametrize("first, period", [(3, 10), (2, 3), (1500, 2000)])
+def test_an_empty_line_is_a_lost_sample(output, first, period):
+    message = error("fft", "-q", *output.split(), input=series(lambda row: row % period == first), status=1)
+    assert f"line {first + 2}: follows an empty line" in message and "--missing skip" in message
+
+
+@pytest.mark.parametrize("period", [10, 3])
+def test_empty_lines_keep_their_positions(period):
+    text = series(lambda row: row % period == 2)
+    assert fft(text, "--rate 1000 --peaks 1")["peaks"][0][0]["frequency"] == pytest.approx(120)
+    assert strongest_density(text, "--rate 1000 --missing skip") == pytest.approx(120, abs=2)
+
+
+@pytest.mark.parametrize("space", ["{}\n\n", "\n{}\n", "{}\r\n\r\n\r\n"], ids=repr)
+def test_an_empty_line_after_every_sample_is_spacing(space):
+    assert fft("".join(map(space.format, TONE)), "") == fft(series(lambda row: False), "")
+
+
+def test_empty_lines_around_a_series_are_no_samples():
+    assert fft(series(lambda row: False, "\nx\n\n\n") + "\n\n", "-c x") == fft(series(lambda row: False), "")

@@ -82,11 +82,3 @@ def test_what_would_read_it(name):
     message = error("topk", "-k", 2, "--column", "score", "-", input=text, status=1)
     for word in words:
         assert word in message
-
-
-@pytest.mark.parametrize("text, is_said", [
-    (TABLE + "Total,,1251.5\n", True), ("4.0K\ta\n8.0K\ttotal\n", True), ("  3 a\n  3 total\n", True),
-    ("total,Oslo,3\n" + TABLE, False), (TABLE + "total loss,Rome,1\n", False)])
-def test_a_row_of_totals_is_told_of(text, is_said):
-    done = run("topk", "-k", 1, "--column", "score" if "score" in text.split("\n")[0] else 1, "--units", "-", input=text)
-    assert ("looks like a total" in done.err) == is_said

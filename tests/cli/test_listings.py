@@ -70,7 +70,6 @@ def test_a_number_above_numbers_is_ranked():
 
 @pytest.mark.parametrize("text, words", [
     ("18446744073709551616\n18446744073709551617\n", "2 integers are beyond 64 bits"),
-    ("0.3\n45%\n", "0.3 appears among percentages"),
     ("2\n250min\n", "1 number without a unit among durations was taken as seconds"),
 ])
 def test_numbers_that_compare_unlike_they_read(text, words):

@@ -78,7 +78,8 @@ def test_missing_cells_are_left_out_and_counted():
 
 def test_nan():
     text = "3\nnan\n1\n2\n"
-    done = run("quantile", "-p", "0,50", "-", input=text, check=0)
+    assert run("quantile", "-p", "0,50", "-", input=text, check=0).out == "1\t2\n"
+    done = run("quantile", "-p", "0,50", "--nan", "propagate", "-", input=text, check=0)
     assert done.out == "nan\tnan\n" and "--nan omit" in done.err
     assert run("quantile", "-p", "0,50", "--nan", "omit", "-", input=text, check=0).out == "1\t2\n"
     assert "index 1 is NaN" in error("quantile", "-p", 50, "--nan", "error", "-", status=1, input=text)
@@ -145,7 +146,7 @@ def test_groups_of_two_columns():
     table = "a,b,n\nx,1,5\nx,2,6\nx,1,7\n\"y, z\",1,nan\nx,2,\n"
     found = printed("-p", "50", "--by", "a,b", "--column", "n", "--nan", "omit", "-", input=table)
     assert found == [["x", "1", "6"], ["x", "2", "6"], ["y, z", "1", "nan"]]
-    found = answer("quantile", "-p", "50", "--by", "a,b", "--column", "n", "--missing", "skip", "-q", "-", input=table)
+    found = answer("quantile", "-p", "50", "--by", "a,b", "--column", "n", "--nan", "propagate", "-q", "-", input=table)
     assert found["groups"] == [["x", "1"], ["x", "2"], ["y, z", "1"]]
     assert found["counts"] == [2, 1, 0] and found["values"] == [[6], [6], ["nan"]]
     assert "-o" in error("quantile", "-p", 50, "--by", "a", "--column", "n", "-o", "x", "-", status=2, input=table)

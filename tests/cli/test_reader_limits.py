@@ -117,3 +117,9 @@ def test_a_safetensors_header_that_would_not_load_is_not_saved(tmp_path, monkeyp
     with pytest.raises(ValueError, match="100 MB"):
         package.save({"w" * 200: package.zeros(1)}, tmp_path / "long.safetensors")
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("options", ["--comment #", "--comment # --skip-lines 1000", "--skip-lines 170000"])
+def test_lines_are_numbered_after_more_skipped_ones_than_detection_keeps(options):
+    skipped = b"#".ljust(99) + b"\n"
+    assert "line 170003," in run("topk", "-c", "ms", *options.split(), input=skipped * 170_000 + b"ms\n3\nx\n", check=1).err

@@ -35,3 +35,12 @@ def test_many_groups(table):
 def test_many_groups_that_are_added_up(table):
     out = measure("topk", "-k", 2, "--column", "ms", "--by", "host", "--each", "sum", table, limit=32_000_000 + 300 * LINES)
     assert out == "".join(f"0\t{place}\thost{LINES - 1 - place}\t{(LINES - 1 - place) * BLOCKS}\n" for place in range(2))
+
+
+@pytest.mark.parametrize(
+    "line, options", [(b"       \r\n", []), (b"# remark\n", ["--comment", "#"]), (b"a,b,c,d,\n", ["--skip-lines", 9_000_000])]
+)
+def test_skipped_lines(tmp_path, line, options):
+    (tmp_path / "table").write_bytes(line * 9_000_000 + b"ms\n3\n1\n2\n")
+    assert measure("midk", "-k", 1, "--column", "ms", *options, tmp_path / "table", limit=48_000_000) == "0\t0\t2\t2\n"
+    (tmp_path / "table").unlink()

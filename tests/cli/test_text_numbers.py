@@ -77,9 +77,10 @@ def test_missing_cells_and_nan():
     text = "n\n3\n\nNA\nnan\n\\N\n5\n"
     done = run("topk", "-k", 9, "--column", "n", "--json", "-", input=text, check=0)
     found = json.loads(done.out)
-    assert found["indices"] == [[2, 4, 0]] and found["values"] == [["nan", 5, 3]]
-    assert "left out 2 records" in done.err and "--nan last" in done.err
-    assert "--nan" not in run("topk", "-k", 9, "--column", "n", "--nan", "greatest", "-", input=text, check=0).err
+    assert found["indices"] == [[4, 0]] and found["values"] == [[5, 3]] and "left out 3 records" in done.err
+    done = run("topk", "-k", 9, "--column", "n", "--nan", "greatest", "--json", "-", input=text, check=0)
+    found = json.loads(done.out)
+    assert found["indices"] == [[2, 4, 0]] and found["values"] == [["nan", 5, 3]] and "left out 2 records" in done.err
     assert "line 4" in error("topk", "-k", 1, "--column", "n", "--missing", "error", "-", input=text, status=1)
 
 
@@ -102,3 +103,23 @@ def test_the_first_record_that_was_left_out_has_its_line():
     for command in (["topk", "-k", 1], ["quantile", "-p", 50], ["compact", "--lower", 2]):
         said = run(*command, "--column", "n", "--missing", "any", "-", input=text, check=0).err
         assert "left out 1 record without a number in n, the first in line 300002" in said
+
+
+@pytest.mark.parametrize(
+    "command", ["topk", "midk -k 1", "quantile", "compact --upper inf", "topk --by k --each mean", "topk --missing error"]
+)
+@pytest.mark.parametrize("line", ["{},{}", "{} {}", "k={} n={}", '{{"k":"{}","n":"{}"}}'])
+@pytest.mark.parametrize("cells", ["1 3", "1ms 3s"])
+def test_nan_in_text_is_like_na(command, line, cells):
+    def result(marker):
+        first, last = cells.split()
+        rows = [("k", "n")] * (line[:2] == "{}") + [("a", first), ("a", marker), ("b", marker), ("b", last)]
+        done = run(*command.split(), "-c", "n", input="".join(line.format(*row) + "\n" for row in rows))
+        return done.returncode, done.out, done.err
+
+    assert result("nan") == result("NaN") == result("-nan") == result("NA")
+
+
+def test_nan_among_dates_and_json_numbers():
+    assert run("quantile", "-p", "max", "--type", "date", input="2024-03-01\nnan\n", check=0).out == "2024-03-01\n"
+    assert run("quantile", "-p", "max", "-c", "n", input='{"n":1}\n{"n":NaN}\n{"n":2}\n', check=0).out == "2\n"

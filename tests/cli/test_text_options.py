@@ -8,7 +8,7 @@ from cli_program import answer, error, run
     ("country,2021,2022\nA,10,20\nB,30,5\n", ["--column", "2022", "--show", "country"], "0\t0\tA\t20\n"),
     ("x;y\n1,5;2,5\n3,75;4,5\n", ["--column", "1"], "0\t0\t1\t3.75\n"),
     ("name;score\nann;7\nbob;9\n", ["--column", "score", "--show", "name"], "0\t0\tbob\t9\n"),
-    ('7\t5" pipe\n9\t"Mind" the gap\n8\tplain\n', ["--column", "1", "--show", "2"], '0\t0\t"Mind" the gap\t9\n'),
+    ('7\t5" pipe\n9\t"Mind" the gap\n8\tplain\n', ["--column", "1", "--show", "2"], '0\t0\t"""Mind"" the gap"\t9\n'),
     ("      3 apples\n     12 pears\n", ["--column", "1", "--show", "2"], "0\t0\tpears\t12\n"),
     ('name,score\nann,"1,234.50"\nbob,999\n', ["--column", "score", "--show", "name", "--thousands", ","], "0\t0\tann\t1234.5\n"),
     ("# by a logger\nname,score\nann,7\nbob,9\n", ["--column", "score", "--comment", "#"], "0\t0\t1\t9\n"),

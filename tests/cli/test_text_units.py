@@ -75,7 +75,7 @@ def test_another_unit_far_down():
     ("a 900 s x\nb 2 h y\n", []),
     ("a 900 ms\nb 2 s\n", ["--show", 3]),
     ("name took unit\na 900 ms\nb 2 s\n", []),
-    ("a 900 MB x\nb 2 GB y\n", []),
+    ("a 900 MB x\nb 2 GB y\n", ["--show", 3]),
     ("a 900 min x\n" * MANY + "b 2 days y\n", []),
 ], ids=range(5))
 def test_a_unit_that_was_not_read(text, arguments):

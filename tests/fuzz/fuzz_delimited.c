@@ -85,6 +85,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes) {
         .missing = data[1] / 64 % 2,
         .is_series = data[1] / 128,
         .time_format = has_dates && data[2] % 4 == 2 ? "%d %b %H:%M" : NULL,
+        .nan_is_missing = data[2] / 4 % 4 == 1,
+        .skips_totals = data[2] / 4 % 4 == 2,
         .skip_lines = data[2] % 4 == 3,
         .line_limit = data[2] / 4 % 4 == 3 ? 8 : 0,
     };

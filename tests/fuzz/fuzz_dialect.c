@@ -72,7 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes) {
     require(text != NULL && dialect != NULL);
     memcpy(text, data + 3, length);
     st_column_name names[ST_DIALECT_COLUMNS] = {0};
-    const st_status status = st_dialect_find(&options, "list", text, length, is_whole, names, dialect);
+    const st_status status = st_dialect_find(&options, "list", text, length, is_whole, 1, names, dialect);
     if (status == ST_OK) {
         check_found(dialect, length);
         read_records(dialect, text, length, is_whole);

@@ -120,7 +120,7 @@ static int read_in_quotes(const st_dialect *dialect, const char *cell, size_t le
 static int read_plainly(law *it) {
     st_dialect dialect;
     st_column_name names[ST_DIALECT_COLUMNS];
-    if (st_dialect_find(&it->options, "text", it->text, it->length, 1, names, &dialect) != ST_OK) return 0;
+    if (st_dialect_find(&it->options, "text", it->text, it->length, 1, 1, names, &dialect) != ST_OK) return 0;
     st_plain_text text = {it->text, it->length, 1, dialect.first, dialect.first_line};
     st_plain_record record;
     size_t used = 0;

@@ -128,6 +128,7 @@ static int has_multiword_durations(const st_first_lines *lines, const st_dialect
 /* Statistics about the word that follows the ranked number in the first lines, which may be its unit, as in "900 ms". */
 typedef struct next_words {
     int numbers, units; /* lines that have a ranked number, and those among them whose next word is a unit */
+    int sizes;          /* units of size, as opposed to those of time */
     int joined;         /* units that can be parsed together with their number; see st_unit_end */
     int measured;       /* units that st_measure_take recognizes and that equal the first unit, so that they need no conversion */
     /* Whether the units differ, and whether some unit has several letters. A single letter is weak evidence of a unit. */
@@ -152,6 +153,7 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
         if (factor == 0) continue;
         if (st_measure_take(cell.text, (size_t)(word.text + word.length - cell.text), bare, &measure) == 0) measure = 0;
         if (found.units++ == 0) found.first = factor, first = measure;
+        found.sizes += factor > 0;
         found.joined += st_unit_end(cells, stop, end) > stop;
         found.measured += measure != 0 && measure == first;
         found.are_mixed |= factor != found.first;
@@ -162,7 +164,8 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
 
 /*
  * Handles ranked numbers that are mostly followed by a unit, as in "900 ms". If the evidence is clear, the cell is extended over the unit.
- * Otherwise only dialect->next_unit is set, so that the reader can count and report the lines that have a different unit.
+ * Otherwise only dialect->next_unit is set, so that the reader can count and report the lines that have a different unit. It rejects them
+ * if all are sizes that ST_CELLS_UNITS would read.
  */
 static void find_units(const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *takes = &dialect->takes[ST_DIALECT_COLUMNS];
@@ -171,9 +174,15 @@ static void find_units(const st_first_lines *lines, st_dialect *dialect) {
     const next_words found = count_next_words(lines, dialect);
     *takes = before;
     if (2 * found.units <= found.numbers) return;
+    /* A mix of sizes, times and other words, such as the countries GB, US and DE, is no column of units. */
+    if (found.units < found.numbers && found.sizes > 0 && found.sizes < found.units) return;
     dialect->next_unit = found.first;
-    if (before != ST_TAKES_FIELD || dialect->has_header || is_shown(dialect, dialect->column + 1) || found.joined < found.numbers) return;
-    if (found.are_mixed ? found.are_spelled : found.measured == found.numbers) *takes = ST_TAKES_UNIT;
+    if (before != ST_TAKES_FIELD || dialect->has_header || is_shown(dialect, dialect->column + 1)) return;
+    if (dialect->cells.cells == ST_CELLS_NUMBERS && found.sizes == found.numbers && found.are_spelled)
+        st_dialect_doubt(dialect, ST_DOUBT_SIZE, "");
+    if (found.joined < found.numbers) return;
+    const int are_sizes = dialect->cells.cells == ST_CELLS_UNITS && found.are_spelled; /* a later line may have another unit */
+    if (are_sizes || (found.are_mixed ? found.are_spelled : found.measured == found.numbers)) *takes = ST_TAKES_UNIT;
 }
 
 /*

@@ -2,6 +2,7 @@
 /* cells.c - parses fields as numbers: 64-bit integers exactly, and everything else as the nearest double. */
 #include "delimited/cells.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "base/decimal.h"
@@ -250,6 +251,11 @@ static int read_other(const st_cell_rules *rules, const char *text, size_t lengt
 int st_cell_read_any(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
     while (length > 0 && is_blank(text[0])) text++, length--;
     while (length > 0 && is_blank(text[length - 1])) length--;
-    if (rules->cells != ST_CELLS_DATES && read_bare(text, length, rules->decimal, 1, value, rest)) return ST_CELL_NUMBER;
-    return read_other(rules, text, length, value, rest);
+    const int is_bare = rules->cells != ST_CELLS_DATES && read_bare(text, length, rules->decimal, 1, value, rest);
+    const int kind = is_bare ? ST_CELL_NUMBER : read_other(rules, text, length, value, rest);
+    if (!rules->nan_is_missing) return kind;
+
+    /* Python also writes nan for a date that is missing. */
+    const int is_number = kind == ST_CELL_NUMBER || (rules->cells == ST_CELLS_DATES && st_read_decimal(text, length, '.', value));
+    return is_number && isnan(*value) ? ST_CELL_MISSING : kind;
 }

@@ -17,7 +17,8 @@ typedef struct st_cell_rules {
     char thousands;          /* the thousands separator, or 0 for none. ' ' and '\'' also match their Unicode variants */
     uint64_t measure;        /* the unit that numbers may have, encoded by st_measure_number; 0 for none */
     int32_t day;             /* ST_DAY_* */
-    const char *time_format; /* as in st_delimited_options */
+    int32_t nan_is_missing;  /* as in st_delimited_options */
+    const char *time_format; /* likewise */
 } st_cell_rules;
 
 /* Whether cells of this type (ST_CELLS_*) are parsed to numbers, as sizes, dates and durations are too. */
@@ -38,7 +39,7 @@ static inline int st_is_one_of(char c, const char *set) { return c != '\0' && st
 
 /*
  * Parses text[0, length), an unquoted field, ignoring surrounding whitespace, and returns ST_CELL_*. *value and *rest are as in
- * st_delimited_block, and are written only for ST_CELL_NUMBER.
+ * st_delimited_block, and are valid only for ST_CELL_NUMBER.
  */
 int st_cell_read_any(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest);
 

@@ -35,7 +35,9 @@ static int find_plain_field(const st_text_chunk *chunk, int64_t at, int64_t posi
     const uint32_t start = chunk->scan.marks[first + position] + 1;
     *text = (const char *)chunk->text + start;
     *length = chunk->scan.marks[first + position + 1] - start;
-    return **text != '"' && **text != ' ' && start + SHORT_FIELD <= chunk->length;
+    if (start + SHORT_FIELD > chunk->length) return 0;
+    /* Spaces and tabs come before the quote in ASCII, so one comparison for each end excludes them all. */
+    return *length == 0 || ((unsigned char)**text > '"' && (unsigned char)(*text)[*length - 1] > ' ');
 }
 
 static int may_be_plain(const st_record_rules *rules, int32_t which) {

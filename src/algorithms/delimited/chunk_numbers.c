@@ -11,7 +11,9 @@
 #include "delimited/log_chunk.h"
 #include "delimited/shifted_fields.h"
 #include "delimited/text_chunk.h"
+#include "delimited/total_rows.h"
 #include "delimited/unit_affixes.h"
+#include "delimited/unit_words.h"
 #include "delimited/unquote.h"
 
 /* A longer quoted cell is not parsed as a number. */
@@ -268,7 +270,13 @@ static void inspect_number(st_text_chunk *chunk, const st_record_rules *rules, s
         size_t record_length;
         st_text_chunk_record(chunk, rules, row, &text, &record_length);
         st_unit_counts_add_cell(&chunk->units, dialect, cell, length, value);
+        const int64_t other_units = chunk->units.words;
         st_unit_counts_add_word(&chunk->units, dialect, stop, text + record_length);
+        if (chunk->units.words > other_units && (watched & ST_DOUBT_BIT(SIZE)) != 0) {
+            const st_plain_field unit = st_next_word(stop, text + record_length);
+            raised |= ST_DOUBT_BIT(SIZE);
+            length = (size_t)(unit.text + unit.length - cell); /* so that the error quotes the unit too */
+        }
     }
 
     /* The quick tests exclude nearly all cells. A short cell such as 0 has an extreme value, but cannot be out of range. */
@@ -371,9 +379,14 @@ static int read_record(st_text_chunk *chunk, const st_record_rules *rules, size_
     if (is_empty_line(rules, record, length)) return chunk->column.record_count += dialect->counts_empty_lines, 1;
     if (st_is_comment(rules, record, length))
         return !changes_fields(rules, record, length) || (st_text_chunk_stop(chunk, ST_CHUNK_ERROR_DIRECTIVE, at, 0), 0);
-    /* A rule takes a record number, except in a series, where a gap in the numbers would mean a lost sample. */
-    if (dialect->has_rules && st_is_drawing(dialect, (st_plain_field){.text = record, .length = length}))
-        return chunk->column.record_count += !rules->is_series, 1;
+    if (dialect->has_rules && st_is_drawing(dialect, (st_plain_field){.text = record, .length = length})) return 1;
+
+    /* In a series, a gap in the record numbers would mean a lost sample. */
+    if (rules->skips_totals && st_is_total_row(record, length)) {
+        chunk->totals++;
+        chunk->column.record_count += !rules->is_series;
+        return 1;
+    }
 
     /* A record may have more fields than line 1 only if the extra ones are empty. */
     const uint32_t width = chunk->scan.ends[row + 1] - chunk->scan.ends[row];
@@ -391,6 +404,8 @@ static int read_record(st_text_chunk *chunk, const st_record_rules *rules, size_
     if (kind == ST_CELL_NUMBER) {
         const int is_extreme = st_is_extreme(*value) && dialect->cells.cells != ST_CELLS_NONE; /* a counted record has the value 0 */
         if (chunk->inspects_all || is_extreme) inspect_number(chunk, rules, row, cell, cell_length, *value);
+        if ((chunk->doubts.set & ST_DOUBTS_REFUSED) != 0)
+            return st_text_chunk_reject(chunk, rules, row, ST_CELL_AMBIGUOUS, at, (size_t)(cell - text), cell_length);
         if (chunk->watched_records != 0) check_record(chunk, dialect, width, at, length, (size_t)(cell - text), cell_length);
         st_column_append(column, row);
         return 1;
@@ -407,7 +422,7 @@ st_status st_text_chunk_read_numbers(st_text_chunk *chunk, const st_record_rules
     const st_dialect *dialect = rules->dialect;
     const st_scan *scan = &chunk->scan;
 
-    chunk->missing = chunk->unread = chunk->repeated_headers = 0;
+    chunk->missing = chunk->unread = chunk->repeated_headers = chunk->totals = 0;
     chunk->units = (st_unit_counts){0};
     chunk->counts_units = st_units_are_counted(dialect);
     chunk->column = (st_column){.cells = &dialect->cells, .marks = scan->marks, .ends = scan->ends};
@@ -434,7 +449,7 @@ st_status st_text_chunk_read_numbers(st_text_chunk *chunk, const st_record_rules
     const int is_line_1_unusual =
         chunk->watched_records == ST_DOUBT_BIT(WIDTH) && (dialect->fields < dialect->min_width || dialect->fields > dialect->max_width);
     const int is_plain = !is_line_1_unusual && dialect->delimiter != ST_DELIMITER_BLANKS && st_cells_are_numbers(dialect->cells.cells) &&
-                         !dialect->has_time_column && rules->comment_length == 0 && !rules->nulls.has_numbers &&
+                         !dialect->has_time_column && rules->comment_length == 0 && !rules->nulls.has_numbers && !rules->skips_totals &&
                          chunk->length <= rules->limit;
 
     for (size_t row = 0; row < rows; row++) {

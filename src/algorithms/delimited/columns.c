@@ -115,6 +115,14 @@ static st_status fail_unknown(const table *in, const wanted *name) {
     char shown[48], list[160];
     st_show_text(shown, sizeof shown, name->text, name->length);
     list_line_1(in, list, sizeof list);
+
+    /* Such a line is shown as Windows-1252, but may be in any code page. Names in ASCII are the same in all of them. */
+    const st_plain_field line = st_line_at(in->lines, 0);
+    if (!st_is_utf8(line.text, line.length) && !st_is_ascii(name->text, name->length))
+        return st_fail(ST_E_ARGUMENT,
+                       "options.%s: %s has no column \"%s\", and its header is not UTF-8; save it as UTF-8, or give a position from 1; as "
+                       "Windows-1252, it has: %s",
+                       name->option, in->file, shown, list);
     if (in->dialect->has_header)
         return st_fail(ST_E_ARGUMENT, "options.%s: %s has no column \"%s\"; it has: %s", name->option, in->file, shown, list);
     return st_fail(ST_E_ARGUMENT,
@@ -138,7 +146,7 @@ static int64_t read_position(const char *text, size_t length) {
  */
 static int fits_whitespace_split(const table *in, int64_t position) {
     const st_dialect blanks = {.delimiter = ' ', .line_end = in->dialect->line_end, .quotes = ST_QUOTES_LINE};
-    return in->dialect->delimiter != ' ' && st_first_lines_width(&blanks, in->lines, 0) >= position;
+    return in->dialect->delimiter != ' ' && in->dialect->bars == 0 && st_first_lines_width(&blanks, in->lines, 0) >= position;
 }
 
 static st_status find_position(const table *in, const wanted *name, int64_t *position) {
@@ -174,16 +182,14 @@ static void name_column(const table *in, int64_t position, char name[ST_DIALECT_
     }
 }
 
-void st_position_note(const char *option, const st_first_lines *lines, const st_dialect *cut, int64_t taken, int64_t other,
-                      st_dialect *dialect) {
+void st_position_note(const st_first_lines *lines, const st_dialect *cut, int64_t taken, int64_t other, st_dialect *dialect) {
     st_column_name names[] = {"|", ""};
     const int64_t columns[] = {taken, other};
     for (int i = 0; i < 2; i++)
-        if (columns[i] >= cut->outer_bars && columns[i] < cut->fields - cut->outer_bars)
-            name_column(&(table){"", lines, cut}, columns[i], names[i]);
-    if (strcmp(option, "column") == 0) memcpy(dialect->column_name, names[0], sizeof names[0]);
-    st_dialect_note(dialect, "the position in options.%s was taken as \"%s%s%s\"; options.%s NAME is unambiguous", option, names[0],
-                    *names[1] != '\0' ? "\", not as \"" : "", names[1], option);
+        if (columns[i] >= 0 && columns[i] < cut->fields) name_column(&(table){"", lines, cut}, columns[i], names[i]);
+    memcpy(dialect->column_name, names[0], sizeof names[0]);
+    st_dialect_note(dialect, "the position in options.column was taken as \"%s%s%s\"; options.column NAME is unambiguous", names[0],
+                    *names[1] != '\0' ? "\", not as \"" : "", names[1]);
 }
 
 static st_status find_from_end(const table *in, const wanted *name, int64_t *position, char called[ST_DIALECT_NAME_BYTES]) {
@@ -216,7 +222,7 @@ static st_status find_column(const table *in, const wanted *name, int64_t *posit
         return st_fail(ST_E_ARGUMENT, "options.%s: is empty; give a name of the header, or a position from 1", name->option);
     const int count = in->dialect->has_header ? find_name(in, name->text, name->length, found) : 0;
     *position = found[0];
-    const long long first = !(in->dialect->alignment.is_boxed && in->dialect->outer_bars); /* the position of field 0 */
+    const long long first = !in->dialect->outer_bars; /* the position of field 0 */
     if (count > 1)
         return st_fail(ST_E_ARGUMENT, "options.%s: %s has two columns named \"%s\", %lld and %lld; give the position", name->option,
                        in->file, st_show_text(shown, sizeof shown, name->text, name->length), found[0] + first, found[1] + first);
@@ -451,9 +457,9 @@ static void note_number_as_name(const table *in, const char *option, const char 
         st_trim_blanks(&name.text, &name.length);
         if (!is_digits(name.text, name.length) || find_name(in, name.text, name.length, found) != 1) continue;
         const long long position = read_position(name.text, name.length);
-        if (position < 1 || position > dialect->fields || position == found[0] + 1) continue;
-        st_dialect_note(dialect, "options.%s %lld was taken as the name of field %lld, not as a position", option, position,
-                        (long long)found[0] + 1);
+        const long long named = found[0] + 1 - dialect->outer_bars;
+        if (position < 1 || position > dialect->fields - 2 * dialect->outer_bars || position == named) continue;
+        st_dialect_note(dialect, "options.%s %lld was taken as the name of field %lld, not as a position", option, position, named);
         return;
     }
 }

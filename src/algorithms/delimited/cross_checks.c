@@ -10,27 +10,32 @@
 
 static int overlap(st_plain_field a, st_plain_field b) { return a.text < b.text + b.length && b.text < a.text + a.length; }
 
-int st_finds_numbers(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *reading, int *texts) {
-    int numbers = *texts = 0;
+/*
+ * Whether the dialect `reading` gives the ranked column more numbers than text cells below line 1. One number is enough with ST_MISSING_ANY
+ * or options.null, and none is needed if the column is not numeric.
+ */
+static int finds_numbers(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *reading) {
+    int numbers = 0, texts = 0;
     if (!st_cells_are_numbers(options->cells)) return 1;
     for (int at = 1; at < lines->count; at++) {
         st_plain_field cell;
         if (!st_first_lines_ranked(reading, lines, at, &cell) || st_cell_classify(&reading->cells, &cell) == ST_LOOKS_MISSING) continue;
         const int is_number = st_cell_is_number(&reading->cells, &cell);
         numbers += is_number;
-        *texts += !is_number;
+        texts += !is_number;
     }
-    return numbers > *texts || (numbers > 0 && (options->missing == ST_MISSING_ANY || options->null != NULL));
+    return numbers > texts || (numbers > 0 && (options->missing == ST_MISSING_ANY || options->null != NULL));
 }
 
-int64_t st_locate(const st_first_lines *lines, const st_dialect *reading, int64_t position, const st_dialect *table, int64_t expected) {
+/*
+ * Returns the column of the dialect `table` whose text overlaps the word at `position`, or -1 if none does. If the rows disagree, and any
+ * of them gives the column `expected`, that one is returned.
+ */
+static int64_t locate_word(const st_first_lines *lines, int64_t position, const st_dialect *table, int64_t expected) {
     int64_t found = -1;
-    /* Split at all whitespace, so that the last field is one word and does not extend over the rest of the line. */
-    if (reading->delimiter == ' ' && !reading->is_placed) reading = &st_words;
-    if (reading->delimiter == '|' || position == ST_COLUMN_FILE) return position;
     for (int at = lines->count - 1; at > 0; at--) {
         st_plain_fields cells = st_first_lines_fields(table, lines, at);
-        for (st_plain_field cell, own = st_field_at(reading, lines, at, position); st_plain_fields_next(&cells, &cell);) {
+        for (st_plain_field cell, own = st_field_at(&st_words, lines, at, position); st_plain_fields_next(&cells, &cell);) {
             if (!overlap(own, cell)) continue;
             found = cells.count - 1;
             if (found == expected) return found;
@@ -43,7 +48,6 @@ void st_position_check(const st_delimited_options *options, const st_first_lines
     if (dialect->delimiter != ' ' || dialect->bars > 0 || !dialect->has_header || !st_has_position(options->column)) return;
     st_dialect words = {.delimiter = ' ', .line_end = '\n', .cells = dialect->cells}, fixed_width = *dialect;
     st_alignment_evidence evidence = {0};
-    int texts;
     if (!dialect->is_placed && !dialect->has_rules) st_alignment_find(options, lines, &dialect->cells, &fixed_width.alignment, &evidence);
     if (!dialect->is_placed && (!evidence.is_tidy || evidence.clear_columns < fixed_width.alignment.count)) return;
     const int64_t position = strtoll(options->column, NULL, 10);
@@ -53,10 +57,9 @@ void st_position_check(const st_delimited_options *options, const st_first_lines
     fixed_width.is_placed = 1;
     fixed_width.fields = fixed_width.alignment.count;
     fixed_width.has_row_names = fixed_width.takes[ST_DIALECT_COLUMNS] = 0;
-    if (!st_finds_numbers(options, lines, &words, &texts) || !st_finds_numbers(options, lines, &fixed_width, &texts)) return;
-    const int64_t columns[] = {st_locate(lines, &words, words.column, &fixed_width, fixed_width.column), fixed_width.column};
-    if (columns[0] != columns[1])
-        st_position_note("column", lines, &fixed_width, columns[dialect->is_placed], columns[!dialect->is_placed], dialect);
+    if (!finds_numbers(options, lines, &words) || !finds_numbers(options, lines, &fixed_width)) return;
+    const int64_t columns[] = {locate_word(lines, words.column, &fixed_width, fixed_width.column), fixed_width.column};
+    if (columns[0] != columns[1]) st_position_note(lines, &fixed_width, columns[dialect->is_placed], columns[!dialect->is_placed], dialect);
 }
 
 /*

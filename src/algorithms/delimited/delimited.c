@@ -9,19 +9,24 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "base/min_max.h"
 #include "base/processor.h"
 #include "base/show_text.h"
 #include "base/struct_size.h"
 #include "base/utf8.h"
+#include "delimited/arguments.h"
 #include "delimited/chunk_keys.h"
 #include "delimited/chunk_reader.h"
 #include "delimited/delimited_internal.h"
 #include "delimited/field_text.h"
 #include "delimited/log_chunk.h"
 #include "delimited/name_encodings.h"
+#include "delimited/scalar_records.h"
+#include "delimited/total_rows.h"
 #include "delimited/unit_affixes.h"
 #include "io/open_data.h"
 #include "io/unsupported_formats.h"
+#include "spiraltorch/keys.h"
 
 /* The longest record that options.line_limit can allow. Offsets in a chunk have 32 bits, and its text grows by doubling. */
 enum { MAX_LINE_LIMIT = 1 << 30 };
@@ -52,7 +57,8 @@ struct st_delimited {
 
     const st_text_chunk *chunk; /* the chunk that holds the current block's numbers; NULL if there is no current block */
     int64_t line;               /* the line number at which the next chunk begins */
-    int64_t records, missing, unread, first_unread, beyond, repeated_headers;
+    int64_t records, missing, unread, first_unread, beyond, repeated_headers, totals;
+    int64_t numbers;    /* returned so far; counted only in a series whose empty lines are errors */
     int is_cut_counted; /* a last line that ends inside quotes has already been counted as a missing record */
     int64_t non_records, first_non_record, without_key;
     st_log_set seen; /* the requested fields of a log that have occurred in a record, or were already reported as absent */
@@ -99,7 +105,7 @@ static st_status check_first_lines(st_delimited *reader, size_t mark, size_t end
         return status;
     }
 
-    return st_text_chunk_fail(chunk, &reader->rules, reader->source.name, 1);
+    return st_text_chunk_fail(chunk, &reader->rules, reader->source.name, reader->line);
 }
 
 /* Sets the two names of the column's unit: reader->unit, as the cells spell it, and dialect->column_unit, for display. */
@@ -150,14 +156,37 @@ static size_t length_to_detect(const st_text_chunk *chunk, size_t mark, size_t l
 }
 
 /*
+ * Drops the leading lines of the chunk that hold no record: those of *skip_lines, empty ones and comments. Advances reader->line past them.
+ * The last one stays, so that a nonzero *skip_lines, which tells detection where the table starts, can stay nonzero.
+ */
+static void drop_skipped_lines(st_delimited *reader, st_text_chunk *chunk, size_t mark, const char *comment, int64_t *skip_lines) {
+    const st_dialect lines = {.line_end = reader->dialect.line_end, .comment = comment};
+    char *const bytes = chunk->text;
+    st_plain_text text = {.text = bytes, .length = chunk->length, .next = mark};
+    while (text.length > mark && bytes[text.length - 1] != lines.line_end) text.length--;
+    while (text.line < *skip_lines && st_plain_skip_line(&lines, &text)) continue;
+    st_plain_skip_empty(&lines, &text);
+    if (text.line < 2) return;
+
+    size_t kept = text.next - 1;
+    while (bytes[kept - 1] != lines.line_end) kept--;
+    memmove(bytes, bytes + kept, chunk->length - kept);
+    chunk->length -= kept;
+    chunk->offset += (int64_t)kept;
+    reader->line += text.line - 1;
+    if (*skip_lines > 0) *skip_lines = *skip_lines > text.line ? *skip_lines - (text.line - 1) : 1;
+}
+
+/*
  * Reads more and more text until the dialect can be detected, and then sets the reader up for it. The text stays in the first chunk, so
  * that it need not be read again.
  */
-static st_status read_first(st_delimited *reader, const st_delimited_options *options) {
+static st_status read_first(st_delimited *reader, st_delimited_options *options) {
     st_text_chunk *chunk = &reader->chunks.slot[0].chunk;
     const st_dialect *dialect = &reader->dialect;
 
-    for (size_t wanted = ST_CHUNK_BYTES;; wanted = 2 * chunk->length) {
+    reader->line = 1;
+    for (size_t wanted = ST_CHUNK_BYTES;; wanted = st_max(wanted, 2 * chunk->length)) {
         st_status status = st_text_chunk_fill(chunk, &reader->rules, &reader->source, wanted);
         if (status != ST_OK) return status;
 
@@ -168,11 +197,13 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
         const size_t mark = st_utf8_marks_length(text, chunk->length);
         const size_t length = length_to_detect(chunk, mark, reader->rules.limit, options->skip_lines);
         const int is_whole = chunk->is_last && length == chunk->length;
-        status = st_log_or_dialect_find(options, reader->source.name, text + mark, length - mark, is_whole, reader->names, &reader->dialect,
-                                        &reader->log);
+        status = st_log_or_dialect_find(options, reader->source.name, text + mark, length - mark, is_whole, reader->line, reader->names,
+                                        &reader->dialect, &reader->log);
         reader->is_json_document &= dialect->format == ST_TEXT_FORMAT_TABLE;
 
         /* ST_E_STATE means that detection needs more text. */
+        if (status == ST_E_STATE && chunk->length >= ST_MAX_READ_AHEAD && !chunk->is_last)
+            drop_skipped_lines(reader, chunk, mark, options->comment, &options->skip_lines);
         const int is_long = status == ST_E_STATE ? chunk->length > reader->rules.limit : dialect->header_length > reader->rules.limit;
         if (status == ST_E_STATE && !is_long && !chunk->is_last) continue;
         /* Drop the text that detection did not see, so that the error names the line at which it was truncated. */
@@ -188,9 +219,9 @@ static st_status read_first(st_delimited *reader, const st_delimited_options *op
         break;
     }
 
-    reader->first_offset = reader->chunks.offset = (int64_t)chunk->next;
+    reader->first_offset = reader->chunks.offset = chunk->offset + (int64_t)chunk->next;
     reader->first_line = reader->line = dialect->first_line;
-    reader->first_record = reader->records = options->first_record + dialect->first_index;
+    reader->first_record = reader->records = options->first_record;
     reader->line_end = find_line_end(dialect, (const char *)chunk->text, chunk->length);
     reader->rules.watched = dialect->watched | (options->bucket != NULL ? ST_DOUBTS_OF_KEYS : 0);
     if (dialect->format != ST_TEXT_FORMAT_TABLE) reader->rules.log = &reader->log;
@@ -225,6 +256,7 @@ static st_status set_rules(st_delimited *reader, const st_delimited_options *opt
                                                         : DEFAULT_LINE_LIMIT;
     rules->rejects_missing = options->missing == ST_MISSING_REFUSED;
     rules->skips_unread = options->missing == ST_MISSING_ANY;
+    rules->skips_totals = options->skips_totals != 0;
     rules->is_series = options->is_series != 0;
     rules->allows_cut_lines = rules->is_series && !rules->rejects_missing;
     rules->kernels = st_scan_kernels_for(isa);
@@ -265,7 +297,7 @@ static st_status open_reader(st_delimited *reader, const char *path, st_delimite
 
     if (status != ST_OK || options->null == NULL || options->cells == ST_CELLS_NONE) return status;
     status = copy_text(reader, &reader->null, &reader->null_capacity, options->null, strlen(options->null));
-    return status == ST_OK ? st_nulls_read(&reader->dialect.cells, reader->null, &reader->rules.nulls) : status;
+    return status == ST_OK ? st_nulls_read(&reader->dialect, reader->null, &reader->rules.nulls) : status;
 }
 
 /* If the input is JSON and failed to parse as a table, replaces the error by one that names the format as the cause. */
@@ -361,7 +393,7 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .other_spans = reader->units.other_spans,
         .doubtful_header = dialect->doubtful_header,
         .table_line = dialect->table_line,
-        .position = reader->rules.log != NULL || dialect->column < 0 ? 0 : dialect->column + 1,
+        .position = reader->rules.log != NULL || dialect->column < 0 ? 0 : dialect->column + 1 - dialect->outer_bars,
         .repeated_headers = reader->repeated_headers,
         .column_unit = dialect->column_unit,
         .sample_interval = dialect->sample_interval,
@@ -371,6 +403,7 @@ st_status st_delimited_get_info(const st_delimited *reader, st_delimited_info *i
         .non_records = reader->non_records,
         .first_non_record = reader->first_non_record,
         .without_key = reader->without_key,
+        .totals = reader->totals,
     };
 
     *info = own;
@@ -469,17 +502,58 @@ static st_status check_log_fields(st_delimited *reader) {
     return ST_OK;
 }
 
+/* In a series that may have no missing samples, only an empty line can leave a gap in the record numbers. */
+static st_status reject_empty_lines(st_delimited *reader, const st_text_chunk *chunk) {
+    const st_column *column = &chunk->column;
+    for (int64_t i = 0; i < column->count; i++) {
+        if (column->records[i] == reader->first_record + reader->numbers++) continue;
+
+        const size_t start = (uint32_t)(chunk->scan.marks[chunk->scan.ends[column->rows[i]]] + 1);
+        return st_fail(ST_E_FORMAT,
+                       "%s, line %lld: follows an empty line, which is a lost sample; fill it in, or interpolate it with --missing skip",
+                       reader->source.name, (long long)(reader->line + st_text_chunk_lines(chunk, &reader->rules, start)));
+    }
+    return ST_OK;
+}
+
+static int ends_in_total(const st_delimited *reader, const st_text_chunk *chunk) {
+    const int64_t last = chunk->column.count - 1;
+    if (last < 0 || reader->rules.log != NULL || chunk->column.records[last] == reader->first_record) return 0;
+
+    const char *record;
+    size_t length;
+    st_text_chunk_record(chunk, &reader->rules, chunk->column.rows[last], &record, &length);
+    return st_is_total_row(record, length);
+}
+
+static int has_total_key(const st_delimited *reader, int32_t code) {
+    const void *key;
+    int64_t size;
+    if (st_key_encoder_key(reader->rules.encoder, code, &key, &size) != ST_OK) return 0;
+
+    uint32_t length;
+    for (const char *at = key; at < (const char *)key + size; at += sizeof length + length) {
+        memcpy(&length, at, sizeof length);
+        if (st_is_total_label(at + sizeof length, length)) return 1;
+    }
+    return 0;
+}
+
 /* Reads chunks until one has numbers or the input ends, adds their counts to the totals, and makes the last one the current block. */
 static st_status read_block(st_delimited *reader) {
     st_text_chunk *chunk;
     do {
-        const st_status status = st_chunk_reader_next(&reader->chunks, &chunk);
+        st_status status = st_chunk_reader_next(&reader->chunks, &chunk);
         if (status != ST_OK) return status;
-        if (chunk->error != ST_CHUNK_ERROR_NONE) return st_text_chunk_fail(chunk, &reader->rules, reader->source.name, reader->line);
 
         /* A chunk numbers its records from 0. */
         for (int64_t i = 0; i < chunk->column.count; i++) chunk->column.records[i] += reader->records;
+        if (reader->dialect.counts_empty_lines && reader->rules.rejects_missing) status = reject_empty_lines(reader, chunk);
+        if (status != ST_OK) return status;
+        if (chunk->error != ST_CHUNK_ERROR_NONE) return st_text_chunk_fail(chunk, &reader->rules, reader->source.name, reader->line);
+
         reader->records += chunk->column.record_count;
+        reader->totals += chunk->totals;
         reader->missing += chunk->missing;
         if (reader->unread == 0 && chunk->unread > 0)
             reader->first_unread = reader->line + st_text_chunk_lines(chunk, &reader->rules, chunk->first_unread);
@@ -533,6 +607,8 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
     own.rests = chunk->column.has_rests ? chunk->column.rests : NULL;
     own.records = chunk->column.records;
     own.codes = chunk->keys.codes;
+    own.ends_in_total = ends_in_total(reader, chunk);
+    own.key_is_total = own.ends_in_total && own.codes != NULL && has_total_key(reader, own.codes[own.count - 1]);
     *block = own;
     return ST_OK;
 }
@@ -566,29 +642,11 @@ st_status st_delimited_line(const st_delimited *reader, int64_t at, int64_t *lin
     return ST_OK;
 }
 
-/* A longer text is not parsed as a number. */
-enum { MAX_PARSED_BYTES = 128 };
-
-/* The size of the excerpt of a text that an error message shows. */
-enum { SHOWN_BYTES = 48 };
-
 st_status st_delimited_parse(const st_delimited *reader, const char *text, double *value, uint32_t *rest) {
     ST_PLAIN_FLOATS;
     if (reader == NULL || text == NULL || value == NULL || rest == NULL)
         return st_fail(ST_E_ARGUMENT, "reader, text, value or rest: is NULL");
-
-    /* Parse a copy, because st_cell_read reads past the end of its text. */
-    char copy[MAX_PARSED_BYTES + 1 + ST_CELL_SLACK] = "";
-    char shown[SHOWN_BYTES];
-    const size_t length = strlen(text);
-    if (length <= MAX_PARSED_BYTES) memcpy(copy, text, length + 1);
-    const int kind = length <= MAX_PARSED_BYTES ? st_cell_read(&reader->dialect.cells, copy, length, value, rest) : ST_CELL_TEXT;
-    if (kind == ST_CELL_NUMBER) return ST_OK;
-
-    st_show_text(shown, sizeof shown, text, length);
-    if (kind != ST_CELL_AMBIGUOUS) return st_fail(ST_E_ARGUMENT, "\"%s\" is not a number in the file's format", shown);
-    return st_fail(ST_E_ARGUMENT, "\"%s\" can be read in two ways; say %s", shown,
-                   reader->dialect.cells.cells == ST_CELLS_DATES ? "--type dmy or --type mdy" : "--decimal , or --thousands ,");
+    return st_bound_read(&reader->dialect, text, value, rest);
 }
 
 st_status st_delimited_rewind(st_delimited *reader) {
@@ -601,7 +659,7 @@ st_status st_delimited_rewind(st_delimited *reader) {
     reader->line = reader->first_line;
     reader->records = reader->first_record;
     reader->missing = reader->unread = reader->first_unread = reader->beyond = reader->repeated_headers = 0;
-    reader->non_records = reader->first_non_record = reader->without_key = 0;
+    reader->non_records = reader->first_non_record = reader->without_key = reader->totals = reader->numbers = 0;
     reader->is_cut_counted = 0;
     reader->units = (st_unit_counts){0};
     reader->failed = ST_OK;

@@ -5,9 +5,8 @@
  *     | host | ms |      host | ms      host  ms      +------+----+
  *     |:-----|---:|     ------+----     ----  --      | host | ms |     or the same with box-drawing characters
  *
- * The drawing overrides the "guess", which is the dialect that ordinary detection found. Releases up to 0.8.0 had only the guess, which
- * counts the space outside an outer bar as a field, a box-drawing bar as a word, and a rule as a record. To stay compatible with them,
- * rules still use up record indices, and a position keeps selecting the guess's column if that column has numbers.
+ * The drawing overrides the "guess", which is the dialect that ordinary detection found. The result is that of the same table in CSV:
+ * borders are no columns, and rules are no records.
  */
 #include "delimited/first_lines.h"
 
@@ -131,43 +130,6 @@ static int find_drawing(st_plain_text text, const st_dialect *guess, st_first_li
     return split_columns(lines, rule, drawn) && (titles == 0 || !st_line_has_value(drawn, lines, 0));
 }
 
-/*
- * Whether a position in the options selects a different column under `guess` than under `drawn`. If so, replaces the guess's notes about
- * the layout by notes that name both columns. Also returns 1, without a note, if options.show or options.by selects the last word.
- */
-static int moves_positions(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *drawn, int is_resolved,
-                           st_dialect *guess) {
-    static const char *const names[] = {"column", "show", "by"};
-    const char *const lists[] = {options->column, options->show, options->by};
-    int noted = -1, has_last_word = 0;
-    for (int i = -1; i < guess->show_count + guess->by_count; i++) { /* -1 is the ranked column */
-        const int option = (i >= 0) + (i >= guess->show_count);
-        const int64_t stated = i < 0 ? drawn->column : drawn->columns[i];
-        const int64_t taken = st_locate(lines, guess, i < 0 ? guess->column : guess->columns[i], drawn, stated);
-        has_last_word |= i >= 0 && guess->columns[i] == -1; /* the last word may be only a part of the last drawn cell */
-        if ((is_resolved && taken == stated) || option == noted || !st_has_position(lists[option])) continue;
-        if (noted < 0) guess->note[0] = '\0', guess->cells = st_cell_rules_of(options);
-        st_position_note(names[option], lines, drawn, taken, is_resolved ? stated : -1, guess);
-        noted = option;
-    }
-    if (noted >= 0) st_number_marks_find(options, lines, guess); /* restores the notes on the number format, which were cleared above */
-    return noted >= 0 || has_last_word;
-}
-
-/*
- * Whether the guess reads the ranked column successfully, so that existing scripts may depend on its result. Sets *texts as
- * st_finds_numbers does.
- */
-static int is_guess_usable(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *drawn,
-                           const st_dialect *guess, int *texts) {
-    const int rejects_text = st_cells_are_numbers(options->cells) && options->missing != ST_MISSING_ANY && options->null == NULL;
-    const st_plain_field name = st_field_at(guess, lines, 0, guess->column);
-    const int ranks_name = guess->first <= lines->records[0].start && st_cell_classify(&guess->cells, &name) == ST_LOOKS_NAME;
-    if (st_finds_numbers(options, lines, guess, texts)) return !(ranks_name && rejects_text);
-    /* A column between two bars that has only missing cells so far may have numbers later. */
-    return *texts == 0 && guess->delimiter == '|' && guess->column > 0 && guess->column < drawn->bars;
-}
-
 st_status st_drawing_try(const st_delimited_options *options, const char *file, st_plain_text text, st_status guessed,
                          st_first_lines *guessed_lines, st_dialect *guess) {
     st_first_lines lines;
@@ -186,36 +148,14 @@ st_status st_drawing_try(const st_delimited_options *options, const char *file, 
     const int is_csv = guessed == ST_OK && guess->delimiter != ' ' && guess->delimiter != '|' && guess->fields > 1 && !has_shape;
     if (is_csv || !find_drawing(text, guessed == ST_OK ? guess : NULL, &lines, &drawn)) return guessed;
     if (options->delimiter != ST_DELIMITER_AUTO && options->delimiter != drawn.delimiter) return guessed;
-    const size_t after_names = lines.after_first;
     find_rows(options, &text, &lines, &drawn);
     const st_status status = st_dialect_finish(options, file, &lines, NULL, &drawn);
-    int guessed_texts = 0, texts = 0;
-    const int had_numbers = guessed == ST_OK && is_guess_usable(options, &lines, &drawn, guess, &guessed_texts);
-    text.next = had_numbers && guess->first <= drawn.first ? guess->first : after_names;
-    const int ranked_names = had_numbers && guess->first <= lines.records[0].start && st_line_has_value(&drawn, &lines, 0);
-    /*
-     * Use the drawing unless the guess works and differs in one of these ways: a position selects another column, only the guess finds the
-     * columns, or the guess has fewer text cells. For example, the guess reads "12 new" as the number 12, but the drawn cell is text.
-     */
-    if (status == ST_OK) st_finds_numbers(options, &lines, &drawn, &texts);
-    if (!had_numbers || !(moves_positions(options, &lines, &drawn, status == ST_OK, guess) || status != ST_OK || texts > guessed_texts)) {
-        drawn.names = memcpy(guess->names, names, sizeof names);
-        *guess = drawn;
-        guessed = status;
-    }
-    if (ranked_names && drawn.has_header && options->header == ST_HEADER_AUTO)
-        st_dialect_note(guess, "line %lld was taken as the header; options.header no takes it as a record", (long long)drawn.table_line);
-    for (st_plain_record line; st_plain_next(&words, &text, &line) == ST_PLAIN_RECORD && line.start < drawn.first;)
-        guess->first_index += !options->is_series;
-    if (guess->first > drawn.first) { /* the guess mistook rows of the table for a title or a header */
-        guess->header = drawn.header;
-        guess->header_length = drawn.header_length;
-        guess->has_header = drawn.has_header;
-    }
-    guess->first = drawn.first;
-    guess->first_line = drawn.first_line;
-    guess->bars = drawn.bars;
-    guess->has_rules = guess->is_padded = 1;
+    if (drawn.has_header && options->header == ST_HEADER_AUTO && st_line_has_value(&drawn, &lines, 0))
+        st_dialect_note(&drawn, "line %lld was taken as the header; options.header no takes it as a record", (long long)drawn.table_line);
+
+    drawn.names = memcpy(guess->names, names, sizeof names);
+    drawn.has_rules = drawn.is_padded = 1;
+    *guess = drawn;
     *guessed_lines = lines;
-    return guessed;
+    return status;
 }

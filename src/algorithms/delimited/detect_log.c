@@ -223,7 +223,7 @@ OWN_FRAME int is_clearly_json(const st_delimited_options *options, const char *c
 
 /* Decides whether the text is a log or a table. `table` is the status of st_dialect_find, and is returned if the text is not a log. */
 OWN_FRAME st_status find_log(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
-                             int is_json, st_status table, st_dialect *dialect, st_log *log) {
+                             int64_t line, int is_json, st_status table, st_dialect *dialect, st_log *log) {
     const char *const line_end = memchr(content, '\n', length);
     const int is_table = table == ST_OK && !is_json, kind = st_records_kind(content, length);
     memset(log, 0, sizeof *log);
@@ -231,7 +231,7 @@ OWN_FRAME st_status find_log(const st_delimited_options *options, const char *fi
     if (table == ST_E_STATE || dialect->line_end == 0 || options->delimiter != ST_DELIMITER_AUTO || options->header == ST_HEADER_YES)
         return table;
     st_dialect lines = {.line_end = line_end != NULL ? '\n' : dialect->line_end, .comment = options->comment, .names = dialect->names};
-    st_plain_text text = {.text = content, .length = length, .is_whole = is_whole, .line = 1};
+    st_plain_text text = {.text = content, .length = length, .is_whole = is_whole, .line = line};
     for (int64_t i = 0; i < options->skip_lines && st_plain_skip_line(&lines, &text); i++) continue;
     log_sample found;
     int32_t show_count = 0;
@@ -267,14 +267,14 @@ OWN_FRAME st_status find_log(const st_delimited_options *options, const char *fi
 }
 
 st_status st_log_or_dialect_find(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
-                                 st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect, st_log *log) {
+                                 int64_t line, st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect, st_log *log) {
     /*
      * On long JSON lines, table detection can take longer than reading the whole file. So for a text that is clearly JSON, st_dialect_find
      * gets only line 1, which is enough for it to validate the options.
      */
     const char *const line_end = memchr(content, '\n', length);
     const int is_json = line_end != NULL && is_clearly_json(options, content, length, is_whole, log);
-    const st_status table =
-        st_dialect_find(options, file, content, is_json ? (size_t)(line_end + 1 - content) : length, is_json || is_whole, names, dialect);
-    return find_log(options, file, content, length, is_whole, is_json, table, dialect, log);
+    const st_status table = st_dialect_find(options, file, content, is_json ? (size_t)(line_end + 1 - content) : length,
+                                            is_json || is_whole, line, names, dialect);
+    return find_log(options, file, content, length, is_whole, line, is_json, table, dialect, log);
 }

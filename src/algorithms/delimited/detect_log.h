@@ -19,7 +19,7 @@ typedef struct st_log {
  * be readable, and they must be zero if is_whole is set.
  */
 st_status st_log_or_dialect_find(const st_delimited_options *options, const char *file, const char *text, size_t length, int is_whole,
-                                 st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect, st_log *log);
+                                 int64_t line, st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect, st_log *log);
 
 /* Returns ST_E_ARGUMENT if a field of log->required is not in the set `seen`. The message lists the keys of the first records. */
 st_status st_log_check_fields(const st_log *log, const st_dialect *dialect, const char *file, st_log_set seen);

@@ -25,7 +25,6 @@ typedef struct format_counts {
     int own_bare, own_mixed;       /* the nonzero numbers without a unit, and the numbers whose unit differs from the first unit */
     char groups;                   /* the thousands separator in numbers with a decimal comma, as in 1.234,5; 0 if none has one */
     char example[24];              /* the first ranked number with an ambiguous point, such as 1.500; otherwise "" */
-    char fraction[24];             /* the first ranked number that is below 1 and has no unit, such as 0.3; otherwise "" */
 } format_counts;
 
 enum { NO_POINT = 0, FRACTION, EXPONENT, EITHER, GROUPS };
@@ -85,6 +84,14 @@ static void cut_trailing_text(const st_dialect *dialect, st_plain_field *field) 
     if (kind == ST_LOOKS_NAME || kind == ST_LOOKS_DATE) field->length = (size_t)(blank - field->text);
 }
 
+/* Returns the unit of a duration that is one number with one unit, as st_measure_take gives it. Returns 0 for 5m12s and 00:12:30. */
+static uint64_t single_unit(st_plain_field cell) {
+    char bare[ST_MEASURED_BYTES];
+    uint64_t measure;
+    const st_plain_field number = {.text = bare, .length = st_measure_take(cell.text, cell.length, bare, &measure)};
+    return number.length == 0 || st_number_marks(&number, NULL) == ST_MARKS_NOT_A_NUMBER ? 0 : measure;
+}
+
 /*
  * Whether the ranked column must be parsed as durations, because they cannot be read as numbers with one common unit. That is so if the
  * units differ, as in 5min and 2h, or if a cell is like 5m12s or 00:12:30. A few durations among more plain numbers do not count, since
@@ -95,8 +102,6 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
     uint64_t first = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
         st_plain_field cell;
-        char bare[ST_MEASURED_BYTES];
-        uint64_t measure;
         uint32_t rest;
         double value;
         if (!st_first_lines_ranked(dialect, lines, at, &cell)) continue;
@@ -113,8 +118,7 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
             others++;
             continue;
         }
-        const st_plain_field number = {.text = bare, .length = st_measure_take(cell.text, cell.length, bare, &measure)};
-        if (number.length == 0 || st_number_marks(&number, NULL) == ST_MARKS_NOT_A_NUMBER) measure = 0; /* no single unit, as in 5m12s */
+        const uint64_t measure = single_unit(cell);
         if (found++ == 0) first = measure;
         is_mixed |= measure == 0 || measure != first;
     }
@@ -142,8 +146,6 @@ OWN_FRAME format_counts count_formats(const st_first_lines *lines, st_dialect *d
             if (is_own && dialect->cells.measure == 0) dialect->cells.measure = measure;
             found.own_mixed += is_own && measure != 0 && measure != dialect->cells.measure;
             found.own_bare += is_own && length > 0 && measure == 0 && strpbrk(bare, "123456789") != NULL;
-            if (is_own && measure == 0 && found.fraction[0] == '\0' && st_is_below_1(&field))
-                st_show_text(found.fraction, sizeof found.fraction, field.text, field.length);
         }
     }
     return found;
@@ -207,22 +209,38 @@ static void check_physical_unit(const st_delimited_options *options, const forma
 }
 
 /*
- * 08:30 is read as minutes and seconds, but may mean hours and minutes. Raises ST_DOUBT_CLOCK for that, unless the first lines have a cell
- * with a fraction (1:23.4) or with three parts (1:02:03), which confirms the reading.
+ * Sets has_hours and has_several_units. Also raises ST_DOUBT_CLOCK: 08:30 is read as minutes and seconds, but may mean hours and minutes,
+ * unless the first lines have a cell with a fraction (1:23.4) or with three parts (1:02:03), which confirms the reading.
  */
-static void note_short_clocks(const st_first_lines *lines, st_dialect *dialect) {
+static void describe_durations(const st_first_lines *lines, st_dialect *dialect) {
     char example[24] = "";
+    int with_hours = 0, without_hours = 0, is_confirmed = 0;
+    uint64_t first_unit = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
         st_plain_field cell;
         double seconds;
         if (!st_first_lines_ranked(dialect, lines, at, &cell)) continue;
         st_trim_blanks(&cell.text, &cell.length);
-        const char *const colon = memchr(cell.text, ':', cell.length);
-        if (colon == NULL || !st_duration_read(cell.text, cell.length, dialect->cells.decimal, 0, &seconds)) continue;
-        if (colon + 3 != cell.text + cell.length) return;
+        if (st_number_marks(&cell, NULL) != ST_MARKS_NOT_A_NUMBER) continue;
+        if (!st_duration_read(cell.text, cell.length, dialect->cells.decimal, 0, &seconds)) continue;
+
+        const char *const colon = memchr(cell.text, ':', cell.length), *const end = cell.text + cell.length;
+        if (colon == NULL) {
+            const uint64_t unit = single_unit(cell);
+            if (first_unit == 0) first_unit = unit;
+            dialect->has_several_units |= unit == 0 || unit != first_unit;
+            continue;
+        }
+
+        /* A letter at the end is that of AM, PM or a time zone. */
+        const int has_hours = memchr(colon + 1, ':', (size_t)(end - colon - 1)) != NULL || !st_is_digit(end[-1]);
+        with_hours += has_hours;
+        without_hours += !has_hours;
+        is_confirmed |= colon + 3 != end;
         if (example[0] == '\0' && seconds != 0) st_show_text(example, sizeof example, cell.text, cell.length);
     }
-    st_dialect_doubt(dialect, ST_DOUBT_CLOCK, example);
+    dialect->has_hours = with_hours > 0 && without_hours == 0;
+    if (!is_confirmed) st_dialect_doubt(dialect, ST_DOUBT_CLOCK, example);
 }
 
 void st_number_marks_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
@@ -234,14 +252,14 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
     if (options->unit != NULL) cells->measure = st_measure_number(options->unit);
     if (options->cells == ST_CELLS_NUMBERS && cells->measure == 0 && has_durations(lines, dialect)) cells->cells = ST_CELLS_DURATIONS;
     if (cells->cells == ST_CELLS_DURATIONS) {
-        note_short_clocks(lines, dialect);
+        describe_durations(lines, dialect);
         return;
     }
     if (options->cells != ST_CELLS_NUMBERS && options->cells != ST_CELLS_UNITS && options->cells != ST_CELLS_MILLI) return;
     format_counts found = count_formats(lines, dialect);
     check_physical_unit(options, &found, dialect);
     if (found.own_commas == 0) found.own_points += found.own_exponents;
-    if (cells->measure == '%') st_dialect_doubt(dialect, ST_DOUBT_PERCENT, found.fraction);
+    if (cells->measure == '%') st_dialect_doubt(dialect, ST_DOUBT_PERCENT, "");
     /* A column in a unit of time that ends in s, such as ms, also accepts other durations, so a later cell may be like 08:30. */
     if ((cells->measure & 0xff) == 's') st_dialect_doubt(dialect, ST_DOUBT_CLOCK, "");
     const int is_free = options->decimal == 0 && options->thousands == 0 && found.own_points == 0;
@@ -250,8 +268,9 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
         dialect->delimiter == ';' && found.decimal_commas > 0 && found.thousands_commas == 0 && options->thousands != ',';
     if (options->decimal == 0 && found.own_points == 0 && (has_commas || (is_free && found.own_groups > 0))) cells->decimal = ',';
     if (cells->decimal == ',' && cells->thousands == 0 && found.own_points == 0) cells->thousands = found.groups != 0 ? found.groups : '.';
+    dialect->has_detected_comma = cells->decimal == ',' && options->decimal == 0 && options->thousands == 0;
     if (!is_free || found.own_groups > 0) return;
     if (cells->decimal == ',' && found.groups == 0) st_dialect_doubt(dialect, ST_DOUBT_THOUSANDS, found.example);
-    if (cells->decimal == '.' && dialect->delimiter == ';' && found.points == 0)
-        st_dialect_doubt(dialect, ST_DOUBT_FRACTION, found.example);
+    const int may_have_commas = dialect->delimiter == ';' || (dialect->delimiter == '\t' && found.decimal_commas > 0);
+    if (cells->decimal == '.' && may_have_commas && found.points == 0) st_dialect_doubt(dialect, ST_DOUBT_FRACTION, "");
 }

@@ -412,6 +412,13 @@ static int is_padded(const char *content, const st_first_lines *lines) {
     return 1;
 }
 
+/* Whether the records from index `first` on are at least two, and an empty line follows each but the last. */
+static int is_double_spaced(const st_first_lines *lines, int first) {
+    for (int at = first + 1; at < lines->count; at++)
+        if (lines->records[at].line == lines->records[at - 1].line + 1) return 0;
+    return lines->count > first + 1;
+}
+
 st_status st_dialect_finish(const st_delimited_options *options, const char *file, const st_first_lines *lines,
                             const st_plain_record *units, st_dialect *dialect) {
     dialect->first = dialect->header = lines->records[0].start;
@@ -423,12 +430,12 @@ st_status st_dialect_finish(const st_delimited_options *options, const char *fil
     }
     if (lines->count > dialect->has_header) dialect->record_fields = st_first_lines_width(dialect, lines, dialect->has_header);
 
-    /* In a one-column series, an occasional empty line is a missing sample. Frequent empty lines are only spacing, and are not counted. */
-    enum { MIN_RECORDS_PER_EMPTY_LINE = 5 };
-    const int64_t span = lines->records[lines->count - 1].line - dialect->first_line + 1;
-    const int64_t records = lines->count - dialect->has_header;
-    dialect->counts_empty_lines = options->is_series && options->missing != ST_MISSING_REFUSED && dialect->fields == 1 &&
-                                  MIN_RECORDS_PER_EMPTY_LINE * (span - records) <= records;
+    /* In a one-column series, an empty line is a lost sample. If those are rejected, the series begins at its first record. */
+    dialect->counts_empty_lines = options->is_series && dialect->fields == 1 && !is_double_spaced(lines, dialect->has_header);
+    if (dialect->counts_empty_lines && options->missing == ST_MISSING_REFUSED && lines->count > dialect->has_header) {
+        dialect->first = lines->records[dialect->has_header].start;
+        dialect->first_line = lines->records[dialect->has_header].line;
+    }
 
     const st_status status = st_columns_find(options, file, lines, dialect);
     if (status == ST_OK) st_column_unit_find(lines, units, dialect);
@@ -456,13 +463,14 @@ st_cell_rules st_cell_rules_of(const st_delimited_options *options) {
                            .decimal = (char)(options->decimal != 0 ? options->decimal : '.'),
                            .thousands = (char)options->thousands,
                            .day = options->day,
+                           .nan_is_missing = options->nan_is_missing != 0,
                            .time_format = options->time_format};
 }
 
 st_status st_dialect_find(const st_delimited_options *options, const char *file, const char *content, size_t length, int is_whole,
-                          st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect) {
+                          int64_t line, st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect) {
     st_first_lines lines = {0};
-    st_plain_text text = {.text = content, .length = length, .is_whole = is_whole, .line = 1};
+    st_plain_text text = {.text = content, .length = length, .is_whole = is_whole, .line = line};
 
     memset(dialect, 0, sizeof *dialect);
     dialect->names = names;

@@ -115,11 +115,15 @@ typedef struct st_dialect {
      */
     int32_t bars, outer_bars;
 
-    int32_t first_index;     /* the index of the first record. It is not 0 if rules above that record use up the lower indices */
     int32_t has_row_names;   /* the header has no name for the first field, as in R's tables */
     int64_t doubtful_header; /* the line number of a header that may really be data, or 0; see st_delimited_info */
     st_cell_rules cells;
-    st_doubt_set watched; /* the doubts (doubts.h) that the first lines did not raise, and that the reader checks later lines for */
+    st_doubt_set watched; /* the doubts (doubts.h) that detection has no note for, and that the reader checks all lines for */
+
+    /* What makes a bound or a marker ambiguous; see arguments.h. */
+    int32_t has_detected_comma; /* cells.decimal is a comma, and no option says so */
+    int32_t has_hours;          /* the first durations have clocks with hours, such as 09:00:00, and none such as 09:00 */
+    int32_t has_several_units;  /* the first durations have more than one unit */
 
     /* If most ranked numbers are followed by a unit as a separate word, as in "900 ms": st_unit_factor of the first unit. Otherwise 0. */
     double next_unit;
@@ -169,7 +173,7 @@ typedef struct st_dialect {
     size_t header;      /* the byte offset of the header record; header_length excludes its line break */
     size_t header_length;
     int64_t record_fields;      /* the number of fields in the first record after the header */
-    int32_t counts_empty_lines; /* each empty line uses up a record number */
+    int32_t counts_empty_lines; /* each empty line is a lost sample, and uses up a record number */
 
     /* These five members are reported in st_delimited_info, which documents them. */
     int64_t table_line;
@@ -194,12 +198,12 @@ st_cell_rules st_cell_rules_of(const st_delimited_options *options);
 /*
  * Detects the dialect from the first `length` bytes of a file in UTF-8 or any 8-bit encoding, without a byte-order mark. ST_CELL_SLACK more
  * bytes must be readable. is_whole says that the text is the whole file, `file` is the file's name for messages, and `names` is the storage
- * for dialect->names. An empty file gives dialect->fields = 0.
+ * for dialect->names. An empty file gives dialect->fields = 0. `line` is the number of the text's first line.
  *
  * Returns ST_E_ARGUMENT or ST_E_FORMAT as st_delimited_open does, or ST_E_STATE if the caller must try again with more text, for example
  * because the first record is incomplete.
  */
 st_status st_dialect_find(const st_delimited_options *options, const char *file, const char *text, size_t length, int is_whole,
-                          st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect);
+                          int64_t line, st_column_name names[ST_DIALECT_COLUMNS], st_dialect *dialect);
 
 #endif

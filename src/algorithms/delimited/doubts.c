@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* doubts.c - recognizes ambiguous cells, and formats the notes that warn about them. */
+/* doubts.c - recognizes ambiguous cells, and formats the notes and errors about them. */
 #include "delimited/doubts.h"
 
 #include <float.h>
@@ -19,7 +19,8 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
                      example);
             break;
         case ST_DOUBT_FRACTION:
-            snprintf(note, SIZE, "%s was taken as a fraction; if . is its thousands separator, options.decimal , reads it", example);
+            snprintf(note, SIZE, "\"%s\" can be read in two ways; say options.decimal . for a fraction, or options.decimal , for thousands",
+                     example);
             break;
         case ST_DOUBT_THOUSANDS:
             snprintf(note, SIZE,
@@ -27,7 +28,16 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
                      "fraction",
                      example);
             break;
-        case ST_DOUBT_PERCENT: snprintf(note, SIZE, "%s appears among percentages, and was taken as %s%%", example, example); break;
+        case ST_DOUBT_PERCENT:
+            snprintf(
+                note, SIZE,
+                "\"%s\" has no %% among percentages, so it may be a fraction of 1 or of 100; write it as a percentage with %%, or skip "
+                "it with options.null",
+                example);
+            break;
+        case ST_DOUBT_SIZE:
+            snprintf(note, SIZE, "\"%s\" has another unit than the first size; --units compares sizes by value", example);
+            break;
         case ST_DOUBT_CLOCK:
             snprintf(note, SIZE, "%s was read as minutes and seconds; write hours and minutes as %s:00", example, example);
             break;
@@ -82,12 +92,12 @@ static int is_out_of_range(const char *cell, size_t length, double value) {
     return at + 1 < length && cell[at + 1] <= '9';
 }
 
-static st_doubt_set doubts_of_number(const char *cell, size_t length) {
+static st_doubt_set doubts_of_number(const char *cell, size_t length, double value) {
     char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     uint64_t measure;
     const st_plain_field number = {.text = bare, .length = st_measure_take(cell, length, bare, &measure)};
     if (st_point_may_group(&number)) return ST_DOUBT_BIT(FRACTION) | ST_DOUBT_BIT(THOUSANDS);
-    return measure == 0 && st_is_below_1(&number) ? ST_DOUBT_BIT(PERCENT) : 0;
+    return measure == 0 && value != 0 && st_is_below_1(&number) ? ST_DOUBT_BIT(PERCENT) : 0;
 }
 
 static st_doubt_set doubts_of_date(const st_cell_rules *rules, const char *cell, size_t length) {
@@ -105,7 +115,7 @@ st_doubt_set st_doubts_of_cell(st_doubt_set watched, const st_cell_rules *rules,
     if (!st_may_raise_doubt(watched, rules, cell, length, value)) return raised & watched;
     if (rules->cells == ST_CELLS_DATES) return doubts_of_date(rules, cell, length) & watched;
     if (length > 3 && memchr(cell, ':', length) == cell + length - 3 && value != 0) raised |= ST_DOUBT_BIT(CLOCK);
-    return (raised | doubts_of_number(cell, length)) & watched;
+    return (raised | doubts_of_number(cell, length, value)) & watched;
 }
 
 st_doubt_set st_doubts_of_sign(const char *record, const char *cell) {

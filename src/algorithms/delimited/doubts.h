@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * doubts.h - warnings about input that can be read, but may mean something other than what was assumed.
+ * doubts.h - warnings and errors about input that can be read, but may mean something other than what was assumed.
  *
  * Such an ambiguity is called a doubt. Each kind of doubt produces at most one note for the user, which quotes its first occurrence.
  * Detection decides which kinds apply to a file. If the first lines have no occurrence of one, the reader watches for it in later lines.
+ * The doubts of ST_DOUBTS_REFUSED are errors instead, because neither reading is nearly always right. The reader watches all lines for
+ * them.
  */
 #ifndef ST_DELIMITED_DOUBTS_H
 #define ST_DELIMITED_DOUBTS_H
@@ -16,9 +18,10 @@
 
 typedef enum st_doubt {
     ST_DOUBT_RANGE,     /* a number such as 1e-400 or 1e400 is outside the range of a double */
-    ST_DOUBT_FRACTION,  /* 2.500 was read as 2.5, but in a semicolon-delimited file it may mean 2500 */
+    ST_DOUBT_FRACTION,  /* 2.500 may mean 2.5 or 2500, in a file that has semicolons, or tabs and decimal commas */
     ST_DOUBT_THOUSANDS, /* 2.500 was read as 2500, because other numbers have decimal commas */
-    ST_DOUBT_PERCENT,   /* 0.3 in a column of percentages was read as 0.3%, but may mean 30% */
+    ST_DOUBT_PERCENT,   /* 0.3 in a column of percentages may mean 0.3% or 30% */
+    ST_DOUBT_SIZE,      /* the numbers are followed by size units that differ, as in 900 KB and 2 GB, but are not read as sizes */
     ST_DOUBT_CLOCK,     /* 08:30 was read as minutes and seconds, but may mean hours and minutes */
     ST_DOUBT_YEAR,      /* a timestamp has no year, so ST_ASSUMED_YEAR was used */
     ST_DOUBT_CENTURY,   /* 13/06/24 was read as day/month/year, but may have the year first */
@@ -44,6 +47,7 @@ typedef enum st_doubt {
 /* A bit mask of doubts, in which each member sets the bit 1 << doubt. */
 typedef uint32_t st_doubt_set;
 #define ST_DOUBT_BIT(name) ((st_doubt_set)1 << ST_DOUBT_##name)
+#define ST_DOUBTS_REFUSED (ST_DOUBT_BIT(FRACTION) | ST_DOUBT_BIT(PERCENT) | ST_DOUBT_BIT(SIZE))
 #define ST_DOUBTS_OF_RECORDS (ST_DOUBT_BIT(ADDRESSES) | ST_DOUBT_BIT(WIDTH) | ST_DOUBT_BIT(ALIGNMENT))
 #define ST_DOUBTS_OF_KEYS (ST_DOUBT_BIT(COUNT) - ST_DOUBT_BIT(KEY_ZONE))
 
@@ -61,7 +65,7 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
 
 /*
  * Returns the doubts in `watched` that a cell raises. `cell` is its text without quotes, and `value` is the number that it was parsed as.
- * ST_DOUBT_PLUS and ST_DOUBT_MINUS are checked by st_doubts_of_sign instead.
+ * The doubts that depend on the text around the cell, such as ST_DOUBT_PLUS and ST_DOUBT_SIZE, are left to the caller.
  */
 st_doubt_set st_doubts_of_cell(st_doubt_set watched, const st_cell_rules *rules, const char *cell, size_t length, double value);
 

@@ -34,10 +34,14 @@ static st_status table_text(const st_text_chunk *chunk, const st_record_rules *r
         *length = 0;
         return ST_OK;
     }
-    if (which != ST_TEXT_NUMBER && dialect->takes[which] == ST_TAKES_AS_IT_STANDS) return ST_OK;
+    const int is_key = which >= dialect->show_count;
+    if (which != ST_TEXT_NUMBER && dialect->takes[which] == ST_TAKES_AS_IT_STANDS) {
+        if (is_key) st_trim_blanks(text, length);
+        return ST_OK;
+    }
     const int is_quoted =
         which == ST_TEXT_NUMBER ? st_number_unquote(dialect, text, length) : st_field_unquote(dialect->quotes, text, length);
-    if (!is_quoted && dialect->is_padded) st_trim_blanks(text, length);
+    if (!is_quoted && (is_key || dialect->is_padded)) st_trim_blanks(text, length);
     if (!is_quoted || (!dialect->has_escapes && memchr(*text, '"', *length) == NULL)) return ST_OK;
     const st_status status = st_grow(rules->host, &copy->bytes, &copy->capacity, *length + 1);
     if (status != ST_OK) return status;

@@ -346,7 +346,7 @@ st_status st_dialect_finish(const st_delimited_options *options, const char *fil
 int st_is_drawing(const st_dialect *dialect, st_plain_field line);
 
 /*
- * If `text` is a table drawn with bars or rules (see detect_drawing.c), corrects the dialect `guess` and its first lines to match.
+ * If `text` is a table drawn with bars or rules (see detect_drawing.c), replaces the dialect `guess` and its first lines.
  * `guessed` is the status of detection so far. Returns the new status, which is `guessed` if nothing changed.
  */
 st_status st_drawing_try(const st_delimited_options *options, const char *file, st_plain_text text, st_status guessed,
@@ -355,21 +355,8 @@ st_status st_drawing_try(const st_delimited_options *options, const char *file, 
 /* Whether a comma-separated list of columns selects any column by position. `text` may be NULL. */
 int st_has_position(const char *text);
 
-/*
- * Whether the dialect `reading` gives the ranked column more numbers than text cells below line 1. One number is enough with ST_MISSING_ANY
- * or options.null, and none is needed if the column is not numeric. Sets *texts to the count of cells that are neither numbers nor missing.
- */
-int st_finds_numbers(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *reading, int *texts);
-
-/*
- * Translates a field position from the dialect `reading` to the dialect `table`: returns the column of `table` whose text overlaps that
- * field, or -1 if none does. If the rows disagree, and any of them gives the column `expected`, that one is returned.
- */
-int64_t st_locate(const st_first_lines *lines, const st_dialect *reading, int64_t position, const st_dialect *table, int64_t expected);
-
-/* Adds a note to `dialect` that a position in `option` was taken as column `taken`, and not `other`. Both are columns of dialect `cut`. */
-void st_position_note(const char *option, const st_first_lines *lines, const st_dialect *cut, int64_t taken, int64_t other,
-                      st_dialect *dialect);
+/* Adds a note to `dialect` that the position in options.column was taken as column `taken`, and not `other`. Both are columns of `cut`. */
+void st_position_note(const st_first_lines *lines, const st_dialect *cut, int64_t taken, int64_t other, st_dialect *dialect);
 
 /*
  * Calls st_position_note if options.column is an ambiguous position: it selects one numeric column if words are counted, and a different

@@ -29,9 +29,9 @@ st_log_value st_log_chunk_value(const st_text_chunk *chunk, const st_record_rule
 
 /* Parses the numeric field into the next element of the column, and returns ST_CELL_*. `at` is the record's offset. */
 static int read_number(st_text_chunk *chunk, const st_record_rules *rules, const st_log_value *field, size_t at) {
-    static const st_cell_rules json = {.cells = ST_CELLS_NUMBERS, .decimal = '.'};
     const st_dialect *const dialect = rules->dialect;
     const st_cell_rules *const cells = &dialect->cells;
+    const st_cell_rules json = {.cells = ST_CELLS_NUMBERS, .decimal = '.', .nan_is_missing = cells->nan_is_missing};
     double *const value = &chunk->column.values[chunk->column.count];
     uint32_t *const rest = &chunk->column.rests[chunk->column.count];
     char copy[MAX_ESCAPED_NUMBER + ST_CELL_SLACK];
@@ -54,7 +54,7 @@ static int read_number(st_text_chunk *chunk, const st_record_rules *rules, const
     if (kind != ST_CELL_NUMBER || cells->cells == ST_CELLS_TEXT) return kind;
     if (chunk->counts_units) st_unit_counts_add_cell(&chunk->units, dialect, cell, length, *value);
     if (chunk->inspects_all || st_is_extreme(*value)) st_text_chunk_inspect(chunk, cell, length, *value, at, 0);
-    return kind;
+    return (chunk->doubts.set & ST_DOUBTS_REFUSED) != 0 ? ST_CELL_AMBIGUOUS : kind;
 }
 
 /* Appends the number of a parsed log record to the column, or counts it as missing. Returns 0 after recording an error in the chunk. */

@@ -38,15 +38,18 @@ typedef struct decoder {
     uint32_t marks[4]; /* the last one first */
 } decoder;
 
-static decoder open_decoder(const char *text, size_t length) {
-    decoder in = {.at = (const unsigned char *)text, .end = (const unsigned char *)text + length, .is_utf8 = 1};
+int st_is_utf8(const char *text, size_t length) {
     uint32_t code;
-    for (const unsigned char *at = in.at; at < in.end && in.is_utf8;) {
-        const int bytes = st_utf8_next(at, (size_t)(in.end - at), &code);
-        in.is_utf8 = bytes > 0;
-        at += abs(bytes);
+    for (size_t at = 0; at < length;) {
+        const int bytes = st_utf8_next((const unsigned char *)text + at, length - at, &code);
+        if (bytes < 0) return 0;
+        at += (size_t)bytes;
     }
-    return in;
+    return 1;
+}
+
+static decoder open_decoder(const char *text, size_t length) {
+    return (decoder){.at = (const unsigned char *)text, .end = (const unsigned char *)text + length, .is_utf8 = st_is_utf8(text, length)};
 }
 
 static uint32_t next_character(decoder *in) {

@@ -6,6 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Whether the text is valid UTF-8. */
+int st_is_utf8(const char *text, size_t length);
+
 /* Whether two names are equal, as in st_delimited_same_name. `ignores_case` applies only to the letters A to Z and their accented forms. */
 int st_names_match(const char *a, size_t a_length, const char *b, size_t b_length, int ignores_case);
 

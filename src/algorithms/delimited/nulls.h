@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "delimited/cells.h"
+#include "delimited/dialect.h"
 #include "spiraltorch/status.h"
 
 enum { ST_MAX_NULLS = 64 };
@@ -25,8 +25,11 @@ typedef struct st_nulls {
     st_null list[ST_MAX_NULLS];
 } st_nulls;
 
-/* Parses a comma-separated list into `nulls`, which keeps pointers into `list`. Returns ST_E_ARGUMENT if it has too many items. */
-st_status st_nulls_read(const st_cell_rules *rules, const char *list, st_nulls *nulls);
+/*
+ * Parses a comma-separated list into `nulls`, which keeps pointers into `list`. Returns ST_E_ARGUMENT if it has too many items, or is
+ * ambiguous.
+ */
+st_status st_nulls_read(const st_dialect *dialect, const char *list, st_nulls *nulls);
 
 /* Whether an unquoted cell is in the list. kind, value and rest are the results of st_cell_read for it. */
 int st_nulls_have(const st_nulls *nulls, const char *text, size_t length, int kind, double value, uint32_t rest);

@@ -162,7 +162,7 @@ static st_status fail_date(const st_cell_rules *rules, const char *where, const 
 static st_status fail_cell(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, long long line) {
     const st_dialect *dialect = rules->dialect;
     const char *name = dialect->column_name, *cell = (const char *)chunk->text + chunk->error_at;
-    const long long position = (long long)dialect->column + (dialect->column >= 0);
+    const long long position = (long long)dialect->column + (dialect->column >= 0) - dialect->outer_bars;
     char where[ST_SHOWN_PATH_BYTES + ST_DIALECT_NAME_BYTES + 64], shown[80], field[32] = "last field";
     const int is_named = dialect->has_header && name[0] != '\0';
     if (position != -1) snprintf(field, sizeof field, "field %lld", position);
@@ -172,6 +172,11 @@ static st_status fail_cell(const st_text_chunk *chunk, const st_record_rules *ru
     if (chunk->error == ST_CHUNK_ERROR_MISSING)
         return st_fail(ST_E_FORMAT, "%s: is missing, which is not allowed; fill it in%s", where,
                        rules->is_series ? ", or interpolate it with --missing skip" : "");
+    if ((chunk->doubts.set & ST_DOUBTS_REFUSED) != 0) {
+        const st_doubt doubt = (st_doubt)__builtin_ctz(chunk->doubts.set & ST_DOUBTS_REFUSED);
+        char cause[ST_DOUBT_NOTE_BYTES];
+        return st_fail(ST_E_FORMAT, "%s: %s", where, st_doubt_describe(doubt, chunk->doubts.examples[doubt], cause));
+    }
     char joined[ST_JOINED_BYTES];
     size_t length = chunk->error_length;
     st_number_unquote(dialect, &cell, &length);

@@ -33,6 +33,7 @@ typedef struct st_record_rules {
     size_t limit;          /* longest record in bytes */
     int rejects_missing;
     int skips_unread;                /* skip cells that are not numbers */
+    int skips_totals;                /* see total_rows.h */
     int is_series, allows_cut_lines; /* see st_delimited_options.is_series */
     /* The header and the lines above it, with their line breaks. A record that repeats one of them is skipped. */
     const char *header_lines;
@@ -114,7 +115,7 @@ typedef struct st_text_chunk {
     int64_t missing;
     int64_t unread; /* how many of the `missing` cells have text that is not a number; see rules->skips_unread */
     size_t first_unread;
-    int64_t repeated_headers;
+    int64_t repeated_headers, totals; /* lines that were skipped as such */
     /* The source ends inside a quoted field. That truncated last line is not among the chunk's records. */
     int is_cut_in_quotes;
     /* The file ends, without a line break, in a requested unquoted logfmt value, or in a bucket's timestamp without a final Z. */

@@ -296,11 +296,32 @@ static void groups_are_numbered_in_order_of_first_appearance(void **state) {
     }
 }
 
+static void ambiguous_cells_are_refused(void **state) {
+    (void)state;
+    static const char *const files[][2] = {{"n;x\na;900\nb;2.500\n", "line 3, field 2 (x): \"2.500\" can be read in two ways"},
+                                           {"n,x\na,5%\nb,0.3\n", "line 3, field 2 (x): \"0.3\" has no %"}};
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        FILE *file = fopen(path, "wb");
+        assert_non_null(file);
+        fputs(files[i][0], file);
+        assert_int_equal(fclose(file), 0);
+
+        const st_delimited_options options = {.struct_size = sizeof options, .column = "x"};
+        st_delimited_block block = {.struct_size = sizeof block};
+        st_delimited *reader;
+        assert_int_equal(st_delimited_open(NULL, path, &options, &reader), ST_OK);
+        assert_int_equal(st_delimited_next(reader, &block), ST_E_FORMAT);
+        assert_non_null(strstr(st_last_message(), files[i][1]));
+        st_delimited_close(reader);
+    }
+}
+
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_folder, close_folder)
     const struct CMUnitTest tests[] = {
         TEST(texts),
         TEST(numbers),
+        TEST(ambiguous_cells_are_refused),
         TEST(dripping_pipe),
         TEST(groups_are_numbered_in_order_of_first_appearance),
     };

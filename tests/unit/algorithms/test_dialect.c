@@ -20,7 +20,7 @@ static st_status find(const st_delimited_options *options, const char *text, siz
     assert_non_null(copy);
     memcpy(copy, text, length);
     memset(copy + length, '7', ST_CELL_SLACK); /* digits that must not be read as the file's */
-    const st_status status = st_dialect_find(options, "list", copy, length, is_whole, names, dialect);
+    const st_status status = st_dialect_find(options, "list", copy, length, is_whole, 1, names, dialect);
     free(copy);
     return status;
 }
@@ -275,13 +275,13 @@ static void test_decimal_commas(void **state) {
     }
 }
 
-/* A point before three digits goes by the rest of the file, and a line says so; in doubt it parts a fraction. */
+/* A point before three digits goes by the rest of the file, and a note says so. In doubt, the reader refuses the cell. */
 static void test_doubtful_points(void **state) {
     (void)state;
     static const example examples[] = {
         {"a;b\n1.500;2,5\n", "a", "; header 2, 1", "1.500 was read with . as the thousands separator"},
         {"a;b\n1.500;1.234,5\n", "a", "; header 2, 1", NULL},
-        {"a;b\n1.500;7\n", "a", "; header 2, 1", "1.500 was taken as a fraction"},
+        {"a;b\n1.500;7\n", "a", "; header 2, 1", NULL},
         {"a;b\n1.500;2.5\n", "a", "; header 2, 1", NULL},
         {"a,b\n1.500,7\n", "a", ", header 2, 1", NULL},
     };
