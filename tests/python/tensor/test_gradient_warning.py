@@ -14,7 +14,7 @@ POINTS = st.tensor([[0.3, 0.1], [-0.2, 0.4]])
     "words, call",
     [
         ("curvature: .*geoopt", lambda c: st.poincare.exp(POINTS, curvature=-c)),
-        ("order: ", lambda order: st.fft.differint(POINTS, order)),
+        ("order: .*tensor operators", lambda order: st.fft.differint(POINTS, order)),
         ("scale: .*multiply the query", lambda scale: F.scaled_dot_product_attention(POINTS, POINTS, POINTS, scale=scale)),
         ("q: ", lambda q: st.quantile(POINTS, q, (0, 1))),
         ("eps: ", lambda eps: F.layer_norm(POINTS, (2,), eps=eps)),

@@ -89,8 +89,9 @@ int st_py_read_integer(PyObject *value, const char *name, int64_t *number) {
 
 int st_py_read_number(PyObject *value, const char *name, double *number) {
     PyObject *untracked = st_py_untracked(value, name);
-    *number = untracked != NULL ? PyFloat_AsDouble(untracked) : -1; /* PyNumber_Float would read text */
-    Py_XDECREF(untracked);
+    if (untracked == NULL) return -1;
+    *number = PyFloat_AsDouble(untracked); /* PyNumber_Float would read text */
+    Py_DECREF(untracked);
     if (*number != -1 || !PyErr_Occurred()) return 0;
     if (PyErr_ExceptionMatches(PyExc_TypeError)) {
         PyErr_Clear();

@@ -17,7 +17,7 @@ from .. import ops, views
 from ..ops import Tensor
 from .narrow_integers import has_integers, widened
 from .primitives import (
-    MAX, Number, Operand, along, as_tensor, computing_dtype, elementwise, float_dtype, operands, positions, promoted, warn_of_truncation,
+    MAX, Number, Operand, along, as_tensor, check_truncation, computing_dtype, elementwise, float_dtype, operands, positions, promoted,
 )
 from .reductions import with_values
 from .table import op, result_type
@@ -185,7 +185,7 @@ def as_torch_quantile_input(x: Tensor, dim: int | None, interpolation: str) -> T
     if interpolation not in INTERPOLATIONS:
         raise ArgumentError(f"interpolation: {interpolation!r}; expected one of {', '.join(INTERPOLATIONS)}")
     _length("quantile", x.flatten() if dim is None and not x.numel() else x, x._axis(dim or 0))
-    warn_of_truncation("x", x, float64)
+    check_truncation("x", x, float64)
     return x if x.is_floating_point() else x.double()
 
 
@@ -396,7 +396,7 @@ def histogram(x: Tensor, bins: typing.Any = 100, *, range: typing.Sequence[float
         low, high = _bin_range(values if range is None else values[:0], first, last, 0.5)
         edges = _equal_bins(x, low, high, bins)
 
-    warn_of_truncation("weight", weight, float64)
+    check_truncation("weight", weight, float64)
     inside = (values >= edges[:1]) & (values <= edges[-1:])  # a scalar would take the dtype of the values
     places = (searchsorted(edges, values[inside], right=True) - 1).clamp(max=len(edges) - 2)
     counts = places.bincount(None if weight is None else weight.flatten()[inside], len(edges) - 1).to(_count_dtype(x, weight))
