@@ -21,7 +21,7 @@ from . import _engine
 try:
     import dask.array
     import numpy as np
-    from dask.blockwise import Blockwise, optimize_blockwise
+    from dask.blockwise import optimize_blockwise
 except ImportError as error:
     missing = (error.name or "dask").partition(".")[0]
     raise ImportError(f"spiraltorch.dask needs the package {missing}: pip install 'dask[array]'", name=missing) from error
@@ -96,16 +96,6 @@ def _probe(x: Any, cells: Any, field: str) -> tuple[Any, Any]:
 
 def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_table: bool) -> tuple[Any, Any]:
     """Return the cells with the Counts of each chunk, and those with the Bounds of each block of rows."""
-    def calls_run_once(lineage: Any) -> bool:
-        """Releases up to 0.8.0 repeated delayed calls only for arrays, and only with a version of Dask that has no task objects."""
-        return is_table or any(hasattr(task, "dependencies") for task in lineage.tasks.values())
-
-    def held_before(lineage: Any) -> Any:
-        """They used Dask's `bind`, which does not repeat the inputs of a task object, except in a blockwise layer."""
-        plain = {key for layer in fused.layers.values() if not isinstance(layer, Blockwise) for key in layer}
-        objects = [key for key, task in lineage.tasks.items() if key in plain and hasattr(task, "dependencies")]
-        return lineage.ancestors(each for key in objects for each in lineage.needs[key])
-
     def cells(graph: Any, tasks: dict[Any, Any], results: list[Any], *inputs: str) -> Any:
         """Return an array with one chunk for each block of rows, which has the results of that block's tasks."""
         name, gather = new_name("cells"), shards.task(shards.cells_of)
@@ -128,7 +118,7 @@ def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_t
         needed = fused.cull(set(keys))
     except KeyError:  # Dask 2022.12 cannot cull a fused join with a single partition of from_delayed
         fused, needed = x.dask, x.dask.cull(set(keys))
-    passes = TwoPasses(needed, keys, calls_of_layers(fused), x.nbytes, calls_run_once, held_before)
+    passes = TwoPasses(needed, keys, calls_of_layers(fused), x.nbytes)
     sketches, counts = new_keys("sketch_of_chunk", len(keys)), new_keys("counts_of_chunk", len(keys))
     first = cells(x.dask, passes.first(shards.task(parts.sketch_of_chunk, axes=axes, q=q), sketches), sketches)
     batch = tuple(one for one in range(x.ndim) if one not in axes)
@@ -186,11 +176,11 @@ def quantile(x: Any, q: ArrayLike, dim: Any = LEFT_OUT, *, method: _Method = "li
         Small groups are shuffled in one pass.
 
     The first pass bounds each quantile, and the second gathers the elements between the bounds. For m quantiles, a chunk's row of n
-    elements sends up to about 5 sqrt(n m). An array of up to 1 GB, the Dask setting spiraltorch.kept-bytes, stays in memory between the
-    passes, as does a table's partition within its equal share of that. The rest is computed twice, but while the setting is unset,
-    dask.delayed calls and your own functions often run once. Whatever then waits beyond the limit, including the rows of small groups, is
-    written to Dask's temporary-directory, except on a cluster, whose workers spill by themselves. Call persist() on an input that must be
-    read only once. Chunks that are short along dim are joined, and read once.
+    elements sends up to about 5 sqrt(n m). An input of up to 1 GB is computed once, and stays in memory between the passes. In a larger
+    one, a dask.delayed call runs once, and any other task may run twice, so call persist() on a large input that is random or consumes its
+    source. The Dask setting spiraltorch.kept-bytes changes the limit, and lets delayed calls run twice too. Whatever waits beyond the
+    limit, including the rows of small groups, is written to Dask's temporary-directory, except on a cluster, whose workers spill by
+    themselves. Chunks that are short along dim are joined, and read once.
 
     Returns a Dask array, with a leading axis for q if q is a sequence. Compute it before you filter or clip a table with it. With by,
     returns a Dask Series or DataFrame.

@@ -1,13 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Which tasks run once and which twice in the two passes of spiraltorch.dask's quantiles."""
 import collections
-import enum
-import functools
-import importlib.util
-import io
-import operator
-import pathlib
-import random
 
 import numpy as np
 import pytest
@@ -19,16 +12,13 @@ pd = pytest.importorskip("pandas", reason="pandas is not installed (Debian: pyth
 
 import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402
-import fsspec  # noqa: E402
-import toolz  # noqa: E402
 from chunkings import same_bits  # noqa: E402
 from dask.callbacks import Callback  # noqa: E402
 
-from spiraltorch._partitioned import dask_passes, dask_spill, dask_user_code  # noqa: E402
+from spiraltorch._partitioned import dask_passes, dask_spill  # noqa: E402
 
 ROWS, PARTS = 2200, 6
 META = pd.DataFrame({"host": [0], "ms": [0.0]}).iloc[:0]
-HAS_TASK_OBJECTS = importlib.util.find_spec("dask.task_spec") is not None
 runs = collections.Counter()
 
 
@@ -131,23 +121,39 @@ def test_a_table_keeps_the_partitions_that_are_within_their_share():
         assert readings(frame.repartition(npartitions=6), True)[1] == 2
 
 
-@pytest.mark.usefixtures("large")
-def test_delayed_calls_run_as_often_as_in_earlier_releases():
-    assert readings(calls()) == readings(with_join(calls()), True) == each(1)
-    assert readings(calls().repartition(npartitions=2 * PARTS), True) == each(1)
-    assert readings(delayed_blocks()) == each(1 if HAS_TASK_OBJECTS else 2)
-    assert readings(calls(), True) == each(2)
+STEPS = {
+    "nothing": lambda frame: frame, "filter": lambda frame: frame[frame.ms >= 0], "isin": with_isin, "join": with_join,
+    "concat": lambda frame: dd.concat([frame, dd.from_pandas(pd.DataFrame({"host": [0, 1], "ms": 0.5}), npartitions=1)]),
+    "split": lambda frame: frame.repartition(npartitions=2 * PARTS), "merged": lambda frame: frame.repartition(npartitions=PARTS // 2),
+}
+
+
+@pytest.mark.parametrize("is_grouped", [False, True])
+@pytest.mark.parametrize("step", STEPS.values(), ids=STEPS)
+class TestOneRuleForEveryGraph:
+    @pytest.mark.usefixtures("large")
+    def test_a_delayed_call_runs_once(self, step, is_grouped):
+        assert readings(step(calls()), is_grouped) == each(1)
+
+    @pytest.mark.usefixtures("large")
+    def test_another_function_is_repeated(self, step, is_grouped):
+        assert readings(step(files()), is_grouped) == each(2)
+
+    def test_a_small_uneven_table_is_computed_once(self, step, is_grouped, monkeypatch):
+        sizes = [20 * ROWS] + [ROWS // 10] * (PARTS - 1)
+        row_bytes = 24 if is_grouped else 16  # a value, an index, and with by= a key
+        monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", 1.05 * row_bytes * sum(sizes))
+        assert readings(step(dd.from_map(load, range(PARTS), sizes, meta=META)), is_grouped) == each(1)
 
 
 @pytest.mark.usefixtures("large")
-def test_functions_of_the_user_run_as_often_as_in_earlier_releases():
-    assert readings(with_join(files()), True) == readings(files().repartition(npartitions=2 * PARTS), True) == each(1)
-    assert readings(files()) == readings(files(), True) == readings(blocks() * da.ones(3).sum()) == each(2)
-    assert readings(files().repartition(npartitions=PARTS // 2)) == readings(blocks()[5:]) == each(1 if HAS_TASK_OBJECTS else 2)
+def test_in_a_large_array_only_delayed_calls_run_once():
+    assert readings(delayed_blocks()) == readings(delayed_blocks()[5:]) == each(1)
+    assert readings(blocks() * da.ones(3).sum()) == readings(blocks()[5:]) == each(2)
 
 
 @pytest.mark.parametrize("kind", ["csv", "parquet"])
-def test_files_are_read_twice_unless_a_function_of_the_user_changes_them(tmp_path, monkeypatch, kind):
+def test_large_files_are_not_held(tmp_path, monkeypatch, kind):
     def is_dropped(frame):
         kept = results_of("kept", st.dask.median(frame.ms, by=frame.host, method="lower"))
         return len(kept) == PARTS and all(isinstance(one, list) and one == [] for one in kept)
@@ -158,90 +164,28 @@ def test_files_are_read_twice_unless_a_function_of_the_user_changes_them(tmp_pat
     for number in range(PARTS):
         getattr(load(number), f"to_{kind}")(tmp_path / f"{number}.{kind}", index=False)
     table = getattr(dd, f"read_{kind}")(str(tmp_path / f"*.{kind}"))
-    assert is_dropped(with_isin(table[table.host >= enum.IntEnum("Host", {"FIRST": 0}).FIRST]))
+    assert is_dropped(with_isin(table[table.host >= 0]))
     frame = with_join(with_isin(table))
     assert is_dropped(frame)
-    assert not is_dropped(frame.map_partitions(lambda part: part.assign(ms=np.random.default_rng().random(len(part)))))
+    assert is_dropped(frame.map_partitions(lambda part: part.assign(ms=-part.ms)))
 
 
-class Source:
-    shape, ndim, dtype = (PARTS * ROWS,), 1, np.dtype("f8")
-
-    def __getitem__(self, index):
-        return numbers(index[0].start // ROWS)[index[0].start % ROWS:]
-
-
-@pytest.mark.skipif(not HAS_TASK_OBJECTS, reason="with this version of Dask, all tasks of an array are repeated")
 @pytest.mark.usefixtures("large")
-def test_a_sliced_source_of_the_user_is_read_once():
-    assert readings(da.from_array(Source(), ROWS, meta=np.empty(0))[5:]) == each(1)
-    tasks = {("mixed", number): (np.zeros, ROWS) for number in range(3)} | {("mixed", 1): (numbers, 1)}
-    assert readings(da.Array(tasks, "mixed", ((ROWS,) * 3,), "f8")[5:]) == {1: 1}
-
-
-@pytest.mark.skipif(not HAS_TASK_OBJECTS, reason="with this version of Dask, all tasks of an array are repeated")
-@pytest.mark.usefixtures("large")
-def test_a_random_generator_in_a_task_advances_once():
+def test_a_random_generator_in_a_task_needs_persist():
     def draw():
         return da.random.default_rng(0).choice(10**6, size=PARTS * ROWS, chunks=ROWS)[5:]
 
-    assert st.dask.median(draw(), method="lower").compute() == np.quantile(draw().compute(), 0.5, method="lower")
-
-
-class Reader:
-    def __init__(self, number):
-        self.number = number
-
-    def read(self):
-        return load(self.number)
-
-
-@pytest.mark.usefixtures("large")
-def test_a_method_of_the_user_that_is_called_by_name_runs_once():
-    frame = dd.from_map(dask.utils.M.read, [Reader(number) for number in range(PARTS)], meta=META)
-    assert readings(with_join(frame), True) == each(1)
-
-
-@pytest.mark.usefixtures("large")
-def test_a_function_that_a_shared_delayed_call_returns_runs_once():
-    table = dd.from_pandas(load(0, PARTS * ROWS), npartitions=PARTS)
-    frame = table.map_partitions(dask.utils.M.pipe, dask.delayed(counted)("piped"), meta=META)
-    assert readings(with_join(frame), True) == {"piped": PARTS}
+    if not hasattr(da.random, "default_rng"):
+        pytest.skip("this version of Dask has no generators")
+    with pytest.raises(st.Error, match=r"persist\(\)"):
+        st.dask.median(draw(), method="lower").compute()
+    assert st.dask.median(draw().persist(), method="lower").compute() == np.quantile(draw().compute(), 0.5, method="lower")
 
 
 @pytest.mark.usefixtures("large")
 def test_a_small_factor_of_the_user_does_not_hold_the_product():
     product = blocks().rechunk(ROWS * 3 // 2)[:, None] * np.ones(20)
-    counts = readings(product.map_blocks(counted("after"), meta=np.empty((0, 0))))
-    assert counts.pop("after") == 2 * product.npartitions
-    assert counts == each(1) or not HAS_TASK_OBJECTS
-
-
-class Bucket(fsspec.AbstractFileSystem):
-    pass
-
-
-@pytest.mark.parametrize("function, expected", [
-    (load, True), (functools.partial(load, 1), True), (np.vectorize(load), True), (np.random.default_rng().normal, True),
-    (pd.read_sql, True), (io.BytesIO(), True), ([].pop, True), (pd.DataFrame.sample, True), (dask.utils.M.sample, True),
-    (Source, True), (Source(), True), (np.frompyfunc(load, 1, 1), True), (functools.wraps(pd.read_csv)(lambda: 0), True),
-    (toolz.memoize(load), True), (random.random, True), (collections.deque().popleft, True), (collections.defaultdict(load), True),
-    (dd.io.sql.read_sql_table, True), (operator.methodcaller("sample"), True), (Reader(0), True), (np.random.PCG64(), True),
-    (np.random.default_rng(), True), (np.random.RandomState(), True), (np.random.SeedSequence(), False), (Bucket(), False),
-    (pathlib.Path(), False), (pd.Timestamp(0, tz="dateutil/UTC").tz, False), (toolz.compose(abs, abs), False),
-    (operator.itemgetter(0), False), (dask.utils.M.predict, True), (dask.utils.M.reshape, False), (dask.utils.M.to_frame, False),
-    (dask.utils.M.fillna, False), (dd.methods.sample, False), (np.random.MT19937, False), (np.ones(1), False),
-    (np.negative, False), (functools.partial(np.round, decimals=1), False), (pd.read_csv, False), (float, False),
-])
-def test_which_functions_are_the_users(function, expected):
-    assert dask_user_code.has_user_code((dask.utils.apply, [{"function": function}]), set()) == expected
-
-
-def test_only_tasks_without_code_of_the_user_are_cleared():
-    cycle, task, cleared = [], [load], set()
-    cycle.append(cycle)
-    assert not dask_user_code.has_user_code(cycle, cleared) and dask_user_code.has_user_code(task, cleared)
-    assert cleared == {id(cycle)}
+    assert readings(product.map_blocks(counted("after"), meta=np.empty((0, 0))))["after"] == 2 * product.npartitions
 
 
 @pytest.mark.usefixtures("large")
@@ -250,10 +194,10 @@ def test_delayed_calls_with_tuples_as_keys_run_once():
         return "load", number
 
     assert readings(calls(key)) == readings(with_join(calls(key)), True) == each(1)
-    assert readings(delayed_blocks(key) * 2) == each(1 if HAS_TASK_OBJECTS else 2)
+    assert readings(delayed_blocks(key) * 2) == each(1)
 
 
-@pytest.mark.skipif(not HAS_TASK_OBJECTS, reason="with this version of Dask, the delayed calls of an array are repeated")
+@pytest.mark.skipif(dask.__version__ < "2025", reason="this version of Dask leaves no trace of a call that it has fused")
 @pytest.mark.usefixtures("large")
 def test_delayed_calls_that_dask_has_fused_run_once():
     assert readings(dd.from_dask_array(delayed_blocks(), columns="ms").to_frame()) == each(1)
@@ -269,8 +213,7 @@ def test_delayed_calls_of_an_optimized_table_run_once():
     assert readings(again) == readings(with_join(again), True) == readings(with_join(dask.optimize(frame)[0]), True) == each(1)
 
 
-def test_a_small_skewed_table_that_earlier_releases_held_is_read_once(monkeypatch):
-    monkeypatch.setattr(dask_user_code, "_REPEATABLE", (*dask_user_code._REPEATABLE, __name__))  # as if `load` were one of Dask's readers
+def test_the_reserve_has_the_default_limit(monkeypatch):
     frame = dd.from_map(load, range(PARTS), [10 * ROWS] * 2 + [ROWS] * 4, meta=META)
     joined, size = with_join(frame), 24 * ROWS * 25  # a row has a key, a value, and in older versions of pandas an index
     monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", size)
@@ -279,7 +222,6 @@ def test_a_small_skewed_table_that_earlier_releases_held_is_read_once(monkeypatc
         assert readings(joined, True) == each(1) | {0: 2, 1: 2}
     monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", size // 2)
     assert sorted(readings(joined, True).values()) == [1] * 5 + [2]  # the reserve holds one of the two
-    assert readings(frame) == readings(frame, True) == each(1) | {0: 2, 1: 2}
 
 
 def test_a_join_with_one_delayed_partition():
@@ -297,7 +239,6 @@ def results_of(prefix, lazy):
     return found
 
 
-@pytest.mark.skipif(not HAS_TASK_OBJECTS, reason="with this version of Dask, the delayed calls of an array are repeated")
 @pytest.mark.usefixtures("large")
 def test_the_smaller_of_a_call_and_its_chunk_is_kept():
     images = da.stack([da.from_delayed(dask.delayed(np.full)(ROWS, number, "u1"), (ROWS,), "u1") for number in range(3)])

@@ -23,14 +23,13 @@ import dask.dataframe as dd  # noqa: E402
 from chunkings import same_bits  # noqa: E402
 from dask.callbacks import Callback  # noqa: E402
 
-from spiraltorch._partitioned import dask_groupby, dask_passes, dask_spill, dask_user_code  # noqa: E402
+from spiraltorch._partitioned import dask_groupby, dask_passes, dask_spill  # noqa: E402
 from spiraltorch._partitioned.dask_spill import hold, read  # noqa: E402
 
 ROWS, PARTS = 20_000, 8
 CHUNK = 8 * ROWS  # bytes
 LIMIT = 5 * CHUNK // 2
 META = pd.DataFrame({"host": [0], "ms": [0.0]}).iloc[:0]
-needs_task_objects = pytest.mark.skipif(dask.__version__ < "2025", reason="with this version of Dask, all tasks of an array are repeated")
 runs = collections.Counter()
 
 
@@ -55,6 +54,10 @@ def load(number, hosts=2):
 
 def files(hosts=2):
     return dd.from_map(load, range(PARTS), hosts=hosts, meta=META)
+
+
+def calls():
+    return dd.from_delayed([dask.delayed(load)(number) for number in range(PARTS)], meta=META)
 
 
 def blocks(count=PARTS):
@@ -93,22 +96,21 @@ def written(x, **options):
 
 
 @pytest.mark.parametrize("make, size", [
-    pytest.param(lambda: dd.from_delayed([dask.delayed(load)(n) for n in range(PARTS)], meta=META).ms, PARTS * CHUNK, id="delayed column"),
-    pytest.param(lambda: with_join(files()), 2 * PARTS * CHUNK, id="function and join"),
+    pytest.param(lambda: calls().ms, PARTS * CHUNK, id="delayed column"),
+    pytest.param(lambda: with_join(calls()), 2 * PARTS * CHUNK, id="call and join"),
     pytest.param(lambda: files().shuffle("ms").ms, PARTS * CHUNK, id="shuffle"),
-    pytest.param(delayed_blocks, PARTS * CHUNK, id="delayed array", marks=needs_task_objects),
-    pytest.param(lambda: delayed_blocks()[:, None] * np.ones(3), PARTS * CHUNK, id="smaller calls", marks=needs_task_objects),
-    pytest.param(lambda: blocks()[5:], PARTS * CHUNK, id="function and slice", marks=needs_task_objects),
-    pytest.param(lambda: da.diff(blocks()), 2 * PARTS * (CHUNK - 8), id="function and diff", marks=needs_task_objects),
-    pytest.param(lambda: blocks()[:, None] * da.ones(2, chunks=1), PARTS * CHUNK, id="shared by chunks", marks=needs_task_objects),
+    pytest.param(delayed_blocks, PARTS * CHUNK, id="delayed array"),
+    pytest.param(lambda: delayed_blocks()[:, None] * np.ones(3), PARTS * CHUNK, id="smaller calls"),
+    pytest.param(lambda: delayed_blocks()[5:], PARTS * CHUNK, id="call and slice"),
+    pytest.param(lambda: da.diff(delayed_blocks()), PARTS * (CHUNK - 8), id="call and diff"),
+    pytest.param(lambda: delayed_blocks()[:, None] * da.ones(2, chunks=1), 2 * PARTS * CHUNK, id="shared by chunks"),
 ])
 def test_what_runs_once_is_written_beyond_the_limit(make, size):
     assert size - LIMIT <= written(make()) <= 1.6 * size - LIMIT / 2  # older versions of pandas add an index
     assert runs == dict.fromkeys(range(PARTS), 1)
 
 
-@needs_task_objects
-@pytest.mark.parametrize("make", [delayed_blocks, lambda count: blocks(count)[5:], lambda count: da.diff(blocks(count))],
+@pytest.mark.parametrize("make", [delayed_blocks, lambda count: delayed_blocks(count)[5:], lambda count: da.diff(delayed_blocks(count))],
                          ids=["delayed", "slice", "diff"])
 def test_values_are_written_early_and_read_back_late(make):
     st.dask.quantile(make(2), 0.5).compute()  # imports
@@ -121,12 +123,11 @@ def test_values_are_written_early_and_read_back_late(make):
         tracemalloc.stop()
 
 
-@needs_task_objects
 def test_the_first_pass_waits_for_what_is_held():
     """Otherwise a scheduler would be free to write nothing before the second pass."""
-    graph = dict(st.dask.quantile(blocks()[5:], 0.5).dask)
+    graph = dict(st.dask.quantile(delayed_blocks()[5:], 0.5).dask)
     first = [key for key in graph if key[0].startswith("sketch_of_chunk")]
-    held = {key for key in graph if key[0].startswith("held")}
+    held = {key for key in graph if key[0].startswith("kept")}
     assert len(held) == PARTS and held <= {each for key in first for each in dask.core.get_dependencies(graph, key)}
 
 
@@ -148,7 +149,6 @@ def test_the_second_exchange_waits_on_disk_too(monkeypatch):
 
 
 def test_the_reserve_is_within_the_limit(monkeypatch):
-    monkeypatch.setattr(dask_user_code, "_REPEATABLE", (*dask_user_code._REPEATABLE, __name__))  # as if `load` were one of Dask's readers
     monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", 4 * CHUNK)
     frame = dd.from_map(lambda number, rows: load(number).iloc[:rows], range(4), [ROWS] + [ROWS * 2 // 5] * 3, meta=META)
     assert written(with_join(frame)) > 0 and runs[0] == 1
@@ -156,8 +156,8 @@ def test_the_reserve_is_within_the_limit(monkeypatch):
 
 def test_a_small_input_and_one_that_is_read_twice_are_not_written():
     assert written(delayed_blocks(2)) == 0
-    for x in (blocks(), files(), files().ms):
-        assert written(x) == 0 and runs == dict.fromkeys(range(PARTS), 2)
+    for x, in_reserve in ((blocks(), 0), (files(), 1), (files().ms, 2)):
+        assert written(x) == 0 and sorted(runs.values()) == [1] * in_reserve + [2] * (PARTS - in_reserve)
 
 
 def test_persisted_data_and_side_inputs_are_not_written():
@@ -198,7 +198,6 @@ def repeated_after_call(wrap, unwrap):
     return x.map_blocks(lambda found: unwrap(found)[:, None] * np.ones(3), new_axis=1, chunks=(ROWS, 3), meta=np.empty((0, 0)))
 
 
-@needs_task_objects
 @pytest.mark.parametrize("wrap, unwrap", [
     pytest.param(scaled, lambda found: np.asarray(found) * found.scale, id="subclass"),
     pytest.param(lambda values: (values, MARKER), lambda found: found[0] * (found[1] is MARKER), id="sentinel"),
@@ -208,7 +207,6 @@ def test_a_repeated_task_gets_objects_that_pickling_would_change(wrap, unwrap):
     assert written(repeated_after_call(wrap, unwrap)) == 0 and runs == dict.fromkeys(range(PARTS), 1)
 
 
-@needs_task_objects
 @pytest.mark.parametrize("wrap, unwrap", [
     pytest.param(lambda values: np.ma.array(values, "f4"), lambda found: (found - found.mean()).filled(), id="no mask"),
     pytest.param(lambda values: np.ma.masked_less(values, 0.1).reshape(50, 20, 20).transpose(1, 2, 0),
@@ -219,7 +217,6 @@ def test_a_repeated_sum_of_a_written_value_rounds_as_the_first_did(wrap, unwrap)
     assert written(repeated_after_call(wrap, unwrap)) > 0 and runs == dict.fromkeys(range(PARTS), 1)
 
 
-@needs_task_objects
 def test_a_value_that_dask_cannot_measure_stays_in_memory():
     cycle = []
     cycle.append(cycle)
@@ -228,7 +225,7 @@ def test_a_value_that_dask_cannot_measure_stays_in_memory():
 
 
 def test_a_result_can_be_computed_twice_and_on_threads(tmp_path):
-    frame = with_join(files())
+    frame = with_join(calls())
     lazy = st.dask.quantile(frame.ms, 0.5, by=frame.host)
     assert on_disk() == 0
     assert lazy.compute().equals(lazy.compute(scheduler="threads", num_workers=4))
@@ -315,7 +312,7 @@ def test_what_cannot_or_need_not_be_written_stays(tmp_path):
 
 def test_a_missing_folder_is_no_error(tmp_path):
     with dask.config.set({"temporary-directory": str(tmp_path / "missing")}):
-        assert written(with_join(files())) == 0
+        assert written(with_join(calls())) == 0
 
 
 def test_the_file_is_in_the_temporary_directory_of_dask(tmp_path):

@@ -9,7 +9,6 @@ import pytest
 
 import spiraltorch as st
 from spiraltorch._partitioned.dask_spill import hold
-from spiraltorch._partitioned.dask_user_code import has_user_code
 
 pytest.importorskip("dask.array", reason="Dask is not installed (Debian: python3-dask)")
 distributed = pytest.importorskip("distributed", reason="Dask has no workers (Debian: python3-distributed)")
@@ -138,8 +137,3 @@ def test_the_reserve_of_a_worker_is_within_its_memory(client):
 
 def test_a_worker_holds_plain_values_which_it_can_spill(client):
     assert client.submit(lambda: type(hold("call", 0, np.ones(10_000)))).result() is np.ndarray
-
-
-@pytest.mark.usefixtures("client")
-def test_a_lock_is_not_code_of_the_user():
-    assert not has_user_code([distributed.Lock("file")], set())

@@ -17,8 +17,6 @@ import sys
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
-from .dask_user_code import has_user_code
-
 Key = Any  # a string, or a tuple that starts with one
 
 _SHUFFLE_STEPS = ("group-", "barrier-", "shuffle-barrier-")  # how Dask names keys in shuffles by tasks, on disk and peer-to-peer
@@ -122,25 +120,6 @@ class Lineage:
             elif _name(key).startswith(_DELAYED_PARTITION):  # the call itself, or an alias of it
                 calls |= self.needs[key] if type(task).__name__ == "Alias" else {key}
         return calls
-
-    def after_user_code(self, keys: Iterable[Key]) -> set[Key]:
-        """Return those of the keys whose tasks run the user's code or depend on one that does.
-
-        The delayed calls of a single chunk are left out. A shared one counts, since it may return a model or a function that others call.
-        """
-        candidates = set(keys) - {key for key in self.calls if self.owner[key] is not None} - self.futures.keys()
-        found: set[Key] = set()
-        names: set[str] = set()  # other tasks of the same name need not be searched
-        cleared: set[int] = set()
-        for key, task in self.tasks.items():
-            if key not in candidates:
-                continue
-            if _name(key) in names or not found.isdisjoint(self.needs[key]):
-                found.add(key)
-            elif has_user_code(task, cleared):
-                found.add(key)
-                names.add(_name(key))
-        return found
 
     def not_repeated(self, once: set[Key], readers: set[str]) -> tuple[set[Key], set[Key]]:
         """Return the keys whose results the second pass takes from the first, and those of them that are data or side inputs.

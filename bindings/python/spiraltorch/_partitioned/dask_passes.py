@@ -2,8 +2,9 @@
 """The Dask tasks that pass twice over the chunks of an array or the partitions of a table.
 
 A small input is kept between the passes, and a large one is computed again, as dask_lineage.py decides. The size of a table is not known in
-advance, so each partition is kept if it is within its equal share of the limit. Where release 0.8.0 read a table only once, each process
-also has a reserve for larger partitions, so that a small but skewed table is still read once. dask_spill.py holds what is not repeated.
+advance, so each partition is kept if it is within its equal share of the limit. Unless the user has set the limit, each process also has a
+reserve for larger partitions, so that a small but skewed table is read once, and delayed calls are never repeated. dask_spill.py holds what
+is not repeated.
 
 Tasks are written as tuples, which all versions of Dask accept. Repeated tasks are hidden in a _Recipe, since Dask would otherwise run them
 once and hold their results. Its own `bind` cannot be used, because it does not rewrite the task objects of current versions.
@@ -147,51 +148,38 @@ def _is_dropped(kept: Any) -> bool:
 class TwoPasses:
     """Writes the tasks of both passes over some chunks.
 
-    graph:          a HighLevelGraph with the chunks, whose blockwise layers are already fused
-    known_calls:    as for Lineage
-    size:           the bytes of all chunks, or NaN if that is not known
-    calls_run_once: says whether delayed calls must not be repeated while the setting has its default
-    held_before:    if so, returns the tasks that release 0.8.0 did not repeat. The user's code among them runs once too.
+    graph:       a HighLevelGraph with the chunks, whose blockwise layers are already fused
+    known_calls: as for Lineage
+    size:        the bytes of all chunks, or NaN if that is not known
 
     Raises ValueError if the setting is not a size.
     """
 
-    def __init__(self, graph: Any, chunks: list[Key], known_calls: Collection[Key], size: float,
-                 calls_run_once: Callable[[Lineage], bool], held_before: Callable[[Lineage], Iterable[Key]]) -> None:
+    def __init__(self, graph: Any, chunks: list[Key], known_calls: Collection[Key], size: float) -> None:
         setting = _kept_bytes()
         limit = _DEFAULT_KEPT_BYTES if setting is None else setting
         self._name = new_name("kept")
         self.hold = functools.partial(hold, self._name, limit)  # for all that waits in this call
         self._lineage = lineage = Lineage(importlib.import_module("dask.utils").ensure_dict(graph), chunks, known_calls)
-        runs_once = setting is None and calls_run_once(lineage)
-        self._once = lineage.calls if runs_once else set()
-        # Release 0.8.0 repeated a chunk without dependencies too.
-        self._reserve = limit if runs_once and math.isnan(size) and any(lineage.needs[chunk] for chunk in chunks) else 0
+        self._once = lineage.calls if setting is None else set()
+        self._reserve = limit if setting is None and math.isnan(size) else 0
         readers = {layer.output for layer in graph.layers.values() if getattr(layer, "io_deps", None)}
         self._fixed, self._in_place = lineage.not_repeated(self._once, readers)
-        if runs_once and not size <= limit:
-            self._fixed |= lineage.after_user_code(held_before(lineage))
         self._share = limit / len(chunks) if math.isnan(size) else 0.0
         if size <= limit:
             self._share = math.inf
         self._kept: list[Any] = []  # for each chunk, what stands for it between the passes
         self._sources: list[list[Key]] = []  # the calls of that chunk alone that run once
-        self._held: dict[Key, Key] = {}  # for the other results that repeated tasks start from, the tasks that hold them
         self.annotations = {name: value for layer in graph.layers.values() for name, value in (layer.annotations or {}).items()
                             if name in _PLACEMENT and not callable(value)}
 
     def _reference(self, key: Key) -> Any:
         return self._lineage.futures.get(key, key)
 
-    def _input(self, key: Key) -> Any:
-        """Return what gives a result of the first pass to a repeated task."""
-        return self._held.get(key, self._reference(key))
-
     def first(self, step: Step, keys: Sequence[Key]) -> dict[Key, Any]:
         """Return tasks that store step(chunk) under each of the keys, and those that hold what the second pass will need."""
         lineage = self._lineage
         tasks: dict[Key, Any] = {}
-        visited = set(self._fixed)  # so each repeated task is searched once, however many chunks share it
         for number, (key, chunk) in enumerate(zip(keys, lineage.chunks, strict=True)):
             sources = []
             if self._once and lineage.owner[chunk] is not None:
@@ -199,14 +187,6 @@ class TwoPasses:
             self._sources.append(sources)
 
             holders = []
-            if chunk not in self._fixed and self._share < math.inf:
-                for each in lineage.ancestors([chunk], visited):
-                    visited.add(each)
-                    if each in self._fixed and not (each in self._in_place or each in self._held or each in sources):
-                        self._held[each] = (f"held-{self._name}", f"{len(self._held):09}")
-                        tasks[self._held[each]] = (self.hold, each)
-                        holders.append(self._held[each])
-
             share = math.inf if chunk in self._fixed else self._share
             if chunk in self._in_place or not (share > 0 or sources):
                 self._kept.append(self._reference(chunk) if chunk in self._fixed else [])
@@ -236,7 +216,7 @@ class TwoPasses:
                 needed, sources = lineage.ancestors([chunk], self._fixed), self._sources[number]
                 others = [each for each in needed if each in self._fixed and each not in sources]
                 recipe = _Recipe({each: lineage.tasks[each] for each in needed if each not in self._fixed}, chunk, sources + others)
-                inputs = list(map(self._input, others))
+                inputs = list(map(self._reference, others))
             tasks[key] = (functools.partial(_second, step, recipe), own_bounds, self._kept[number], *inputs)
         return tasks
 
@@ -249,7 +229,7 @@ class TwoPasses:
         tasks: dict[Key, Any] = {**has_bounds, **is_dropped, start: (_start, list(has_bounds), answers)}
         for key, copy in copies.items():
             inputs = list(self._lineage.needs[key])
-            references = [copies[each] if each in copies else self._input(each) for each in inputs]
+            references = [copies[each] if each in copies else self._reference(each) for each in inputs]
             if not any(each in copies for each in inputs):
                 inputs, references = [*inputs, start], [*references, start]
             tasks[copy] = (_Recipe({key: self._lineage.tasks[key]}, key, inputs).run, *references)
