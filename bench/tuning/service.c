@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * service.c - a simulated service with a chosen mix of selections, for service.py. It prints one JSON object with the CPU times of its
- * calls in microseconds, trials included. The environment sets the rules and turns Self-Rewrite on.
+ * calls in microseconds, planning and trials included. Its total adds the tuner's thread, and opening and closing the context. The
+ * environment sets the rules and turns Self-Rewrite on.
  *
  *     service MIX CALLS THREADS
  *
@@ -9,6 +10,7 @@
  *     width     3,000 to 4,000 columns
  *     batch     1 to 16 rows, and four values of k
  *     lengths   3,000 to 4,000 columns, of which every other call uses an eighth
+ *     slices    24 requests of about 200,000 elements, whose widths vary by 20%; 1 call in 5 is a slice of columns
  *     mixed     about 270 buckets
  *     many      about 1,600 buckets
  *     late      one shape, after 400 calls of `mixed`
@@ -27,8 +29,8 @@
 enum { POOL = 1 << 20, MAX_OFFSET = 1 << 16, MAX_ROWS = 64, MAX_OUTPUTS = 1 << 14, MAX_THREADS = 64 };
 enum { EARLY_CALLS = 400, CALLS_PER_PAUSE = 32, CALLS_PER_CHECK = 17 };
 
-typedef enum mix { FIXED, WIDTH, BATCH, LENGTHS, MIXED, MANY, LATE, MIXES } mix;
-static const char *const mix_names[MIXES] = {"fixed", "width", "batch", "lengths", "mixed", "many", "late"};
+typedef enum mix { FIXED, WIDTH, BATCH, LENGTHS, SLICES, MIXED, MANY, LATE, MIXES } mix;
+static const char *const mix_names[MIXES] = {"fixed", "width", "batch", "lengths", "slices", "mixed", "many", "late"};
 
 static struct service {
     st_context *context;
@@ -42,6 +44,7 @@ static struct service {
 typedef struct worker {
     pthread_t thread;
     long number;
+    double other_micros; /* spent outside the calls */
     double values[MAX_OUTPUTS];
     int64_t indices[MAX_OUTPUTS], expected[MAX_OUTPUTS], lengths[MAX_ROWS];
 } worker;
@@ -72,6 +75,10 @@ static st_rank_request next_request(unsigned short *seed, long call) {
     } else if (now == BATCH) {
         rows = uniform(seed, 1, 16);
         k = usual_k[uniform(seed, 0, 3)];
+    } else if (now == SLICES) {
+        rows = 8L << uniform(seed, 0, 3);
+        cols = uniform(seed, 160000, 240000) / rows;
+        k = usual_k[uniform(seed, 0, 2)];
     } else if (now == LATE) {
         rows = 40;
         cols = 2000;
@@ -83,7 +90,8 @@ static st_rank_request next_request(unsigned short *seed, long call) {
     }
 
     st_rank_request request;
-    st_rank_request_init(&request, now == MANY && uniform(seed, 0, 1) ? ST_BOTTOMK : ST_TOPK, rows, cols, k);
+    st_rank_request_init(&request, (now == MANY || now == SLICES) && uniform(seed, 0, 1) ? ST_BOTTOMK : ST_TOPK, rows, cols, k);
+    if (now == SLICES && uniform(seed, 0, 4) == 0) request.row_stride = 250000 / rows;
     if (now == MANY && uniform(seed, 0, 1)) request.dtype = ST_F64;
     if (now == MANY && uniform(seed, 0, 1)) request.order = ST_UNSORTED;
     request.threads = 1;
@@ -108,16 +116,16 @@ static void *serve(void *argument) {
         const long offset = uniform(seed, 0, MAX_OFFSET);
         buffers.input = request.dtype == ST_F64 ? (void *)(service.doubles + offset) : (void *)(service.floats + offset);
         for (int row = 0; row < request.rows; row++) self->lengths[row] = call % 2 ? request.cols : request.cols / 8;
-        st_plan plan;
-        require_ok(st_plan_request(service.context, &request, "cpu", NULL, &plan));
 
         const double start = cpu_micros(CLOCK_THREAD_CPUTIME_ID);
-        require_ok(st_execute_rank(service.context, &plan, &buffers));
+        require_ok(st_rank(service.context, &request, &buffers));
         service.micros[call] = cpu_micros(CLOCK_THREAD_CPUTIME_ID) - start;
+        self->other_micros -= service.micros[call];
 
         if (turn % CALLS_PER_CHECK == 0) verify(self, &request, buffers);
         if (turn % CALLS_PER_PAUSE == 0) usleep(100); /* a service is not always busy */
     }
+    self->other_micros += cpu_micros(CLOCK_THREAD_CPUTIME_ID);
     return NULL;
 }
 
@@ -135,11 +143,11 @@ static void print_times(const char *name, double *micros, long count) {
 }
 
 static void read_arguments(int count, char **arguments) {
-    require(count == 4, "usage: service fixed|width|batch|lengths|mixed|many|late CALLS THREADS");
+    require(count == 4, "usage: service fixed|width|batch|lengths|slices|mixed|many|late CALLS THREADS");
     while (service.mix < MIXES && strcmp(mix_names[service.mix], arguments[1]) != 0) service.mix++;
     service.calls = strtol(arguments[2], NULL, 10);
     service.threads = strtol(arguments[3], NULL, 10);
-    require(service.mix < MIXES, "MIX is not one of fixed, width, batch, lengths, mixed, many and late");
+    require(service.mix < MIXES, "MIX is not one of fixed, width, batch, lengths, slices, mixed, many and late");
     require(service.calls >= 2, "CALLS must be at least 2");
     require(service.threads >= 1 && service.threads <= MAX_THREADS, "THREADS must be from 1 to 64");
 }
@@ -155,6 +163,7 @@ int main(int count, char **arguments) {
         service.floats[i] = (float)service.doubles[i];
     }
 
+    const double start = cpu_micros(CLOCK_PROCESS_CPUTIME_ID);
     require_ok(st_context_create(NULL, &service.context));
     for (long i = 0; i < service.threads; i++) {
         workers[i].number = i;
@@ -162,12 +171,14 @@ int main(int count, char **arguments) {
     }
     for (long i = 0; i < service.threads; i++) pthread_join(workers[i].thread, NULL);
     st_context_destroy(service.context);
+    double total = cpu_micros(CLOCK_PROCESS_CPUTIME_ID) - start;
+    for (long i = 0; i < service.threads; i++) total -= workers[i].other_micros;
 
     const long half = service.calls / 2;
     printf("{");
     print_times("first half", service.micros, half);
     print_times("second half", service.micros + half, service.calls - half);
-    printf("\"process\": %.0f}\n", cpu_micros(CLOCK_PROCESS_CPUTIME_ID));
+    printf("\"process\": {\"total\": %.0f}}\n", total);
     free(service.micros);
     return 0;
 }

@@ -2,7 +2,8 @@
 """Measures how Self-Rewrite repairs a simulated service, and what it costs one that needs no repair. Prints a Markdown table.
 
 Each mix of service.c runs three times in a round, each time in an empty configuration directory: untuned, with Self-Rewrite, and with
-Self-Rewrite and a bad rule. Times are the CPU times of the calls, trials included. A ratio is the median over the rounds.
+Self-Rewrite and a bad rule. Times are the CPU times of the calls, planning and trials included. That of the process adds the tuner's
+thread. A ratio is the median over the rounds.
 """
 
 import argparse
@@ -28,12 +29,13 @@ MIXES = [
     ("batch", "1 to 16 rows, four k", 4_000, 1),
     ("late", "One shape after 400 others", 4_000, 1),
     ("lengths", "Long and short rows in turn", 4_000, 1),
+    ("slices", "24 requests, their widths, and 20% slices", 20_000, 1),
     ("mixed", "270 buckets", 20_000, 1),
     ("many", "1,600 buckets", 100_000, 1),
 ]
-HEADER = ["Mix", "What varies", "Calls", "Untuned, µs", "Bad rule, first half", "Second half", "No rule, mean", "p99", "p99.9"]
+HEADER = ["Mix", "What varies", "Calls", "Untuned, µs", "Bad rule, first half", "Second half", "No rule, mean", "p99", "p99.9", "Process"]
 
-Times = dict[str, dict[str, float]]  # by half, and then by statistic
+Times = dict[str, dict[str, float]]  # by half or "process", and then by statistic
 
 
 def serve(command: list[str], *, rules: str = "", is_tuned: bool = False) -> Times:
@@ -51,7 +53,7 @@ def measure_round(command: list[str]) -> list[float]:
 
     repair = [repaired[half]["mean"] / untuned[half]["mean"] for half in ("first half", "second half")]
     overhead = [tuned["second half"][statistic] / usual[statistic] for statistic in ("mean", "p99", "p99.9")]
-    return [usual["mean"], *repair, *overhead]
+    return [usual["mean"], *repair, *overhead, tuned["process"]["total"] / untuned["process"]["total"]]
 
 
 def main() -> None:
