@@ -8,6 +8,7 @@
  */
 #include <math.h>
 
+#include "base/fast_paths.h"
 #include "base/min_max.h"
 #include "nearest/search_state.h"
 
@@ -34,6 +35,7 @@ void st_search_directly(st_searcher *searcher, size_t query, st_query_role role,
     const uint64_t tied_key = role == ST_TIED_AT_NAN ? search->order.nan_key : st_key_of_value(search, 0);
     double squares = 0;
     int is_taken = 0;
+    if (role != ST_LISTED) ST_NOTE_PATH("nearest/tied");
 
     for (int64_t at = first; at < end && !st_is_stopped();) {
         uint32_t numbers[ST_MAX_DIRECT_ROWS];

@@ -194,6 +194,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "gpu_filter/short_rows": lambda: st.topk(noise(2, 1000), 100, device="cuda:0"),
     "gpu_filter/held_row": lambda: st.topk(noise(2, 1000), 500, sorted=False, device="cuda:0"),
     "nearest/scattered": lambda: st.nearest(noise(10, 1), np.arange(5000.0)[:, None], 5),
+    "nearest/tied": lambda: st.nearest(np.zeros(3), noise(100, 3), 5, "dot"),
     "nearest/tree": lambda: st.nearest(noise(10_000, 3), noise(10_000, 3), 5),
     "nearest/tree_trial": lambda: st.nearest(noise(10_000, 32), noise(10_000, 32), 5),
     "nearest/handover": lambda: st.nearest(*[np.vstack([noise(4800, 64), np.pad(noise(7200, 3), [(0, 0), (0, 61)])])] * 2, 5),
