@@ -82,11 +82,33 @@ void st_index_copy_codes(const st_row_shape *shape, const st_index_block *source
     }
 }
 
-/* Searches rows [row, end) of a span, by their codes if they have a center. */
+static int is_zero_vector(const st_row_shape *shape, const st_index_block *block, int64_t row) {
+    const double *vector = (const void *)st_index_vector(shape, block, row);
+    int64_t col = 0;
+    while (col < shape->cols && vector[col] == 0) col++;
+    return col == shape->cols;
+}
+
+/*
+ * Whether a span has a nonzero vector with the squared norm 0, which a file may hold after an underflow. Its norm and its code would then
+ * describe a zero vector, and hide it. Searches check this, each row once, because loading must not read all rows.
+ */
+static int has_underflowed_norm(const st_row_shape *shape, const st_index_span *span) {
+    st_index_block *block = span->block;
+    if (block->squares == NULL || shape->dtype != ST_F64) return 0;
+
+    const int64_t checked = block->checked_rows;
+    int64_t row = checked;
+    while (row < span->count && (block->squares[row] != 0 || is_zero_vector(shape, block, row))) row++;
+    if (row > checked) block->checked_rows = row; /* if a concurrent search got further, some rows are only checked again */
+    return row < span->count;
+}
+
+/* Searches rows [row, end) of a span, by their codes if they have a center. squares is the block's, or NULL. */
 static st_status search_rows(st_nearest_search *search, const st_row_shape *shape, const st_index_span *span, int64_t row, int64_t end,
-                             const float *center) {
+                             const double *squares, const float *center) {
     const st_index_block *block = span->block;
-    st_stored_rows stored = {.squares = block->squares == NULL ? NULL : block->squares + row};
+    st_stored_rows stored = {.squares = squares == NULL ? NULL : squares + row};
     if (block->table != NULL)
         stored.table = block->table + row;
     else
@@ -96,6 +118,9 @@ static st_status search_rows(st_nearest_search *search, const st_row_shape *shap
 }
 
 st_status st_index_search_span(st_nearest_search *search, const st_index_state *state, const st_index_span *span) {
+    if (has_underflowed_norm(&state->shape, span)) return search_rows(search, &state->shape, span, 0, span->count, NULL, NULL);
+
+    const double *squares = span->block->squares;
     const int uses_codes = span->block->codes.rows != NULL && st_first_pass_pays(search, state->rows - state->gone);
     st_status status = ST_OK;
     int64_t done = 0; /* short runs are left for later, and searched together without their codes */
@@ -103,9 +128,9 @@ st_status st_index_search_span(st_nearest_search *search, const st_index_state *
         end = span->count;
         const float *center = st_index_center_at(&state->shape, span->block, row, &end);
         if (end - row < ST_MIN_CODED_ROWS) continue;
-        status = search_rows(search, &state->shape, span, done, row, NULL);
-        if (status == ST_OK) status = search_rows(search, &state->shape, span, row, end, center);
+        status = search_rows(search, &state->shape, span, done, row, squares, NULL);
+        if (status == ST_OK) status = search_rows(search, &state->shape, span, row, end, squares, center);
         done = end;
     }
-    return status == ST_OK ? search_rows(search, &state->shape, span, done, span->count, NULL) : status;
+    return status == ST_OK ? search_rows(search, &state->shape, span, done, span->count, squares, NULL) : status;
 }

@@ -71,8 +71,9 @@ typedef struct st_index_block {
     int64_t room;                /* capacity in rows */
     size_t text_room, text_used; /* bytes of all names */
     char *vectors;
-    const char **table; /* in a scattered block, the address of each vector in the mapping, in place of `vectors` */
-    double *squares;    /* each vector's squared norm for cosine; otherwise NULL */
+    const char **table;           /* in a scattered block, the address of each vector in the mapping, in place of `vectors` */
+    double *squares;              /* each vector's squared norm for cosine; otherwise NULL */
+    _Atomic int64_t checked_rows; /* so many leading rows are known to have the norm 0 only if they are all zeros */
     int64_t *ids;
     uint64_t *places; /* offset of each name in text; NULL without names */
     char *text;       /* NUL-terminated names */

@@ -44,7 +44,8 @@ def test_other_containers_of_64_bit_integers():
 
 @pytest.mark.parametrize(("x", "weights", "bias", "message"), [
     ("i8", "f4", "f4", "x has dtype int64, and weights float32"), ("f4", "u8", "f4", "x has dtype float32, and weights uint64"),
-    ("i4", "i4", "i8", "bias: has dtype int64, and x int32"), ("i8", "i8", "f4", "bias: has dtype float32, and x int64")])
+    ("i4", "i4", "i8", "bias: has dtype int64, and x int32; give both the same"),
+    ("i8", "i8", "f4", "bias: has dtype float32, and x int64; give both the same")])
 def test_errors_of_a_product_name_the_given_dtypes(x, weights, bias, message):
     with pytest.raises(TypeError, match=message):
         st.product_topk(np.ones(2, x), np.ones((3, 2), weights), 1, np.ones(3, bias))
@@ -203,3 +204,26 @@ def test_a_float32_index_rounds_each_list_query_unless_that_moves_it_too_far():
 @pytest.mark.parametrize("dtype", ["float16", "int8", "float64"])
 def test_other_indexes_round_no_query(dtype):
     assert st.Index(np.zeros(1, dtype)).search([0.1], 1).values.tolist() == [0.1**2]
+
+
+@pytest.mark.parametrize("first_pass", [False, True])
+def test_a_saved_norm_of_zero_hides_no_tiny_vector(tmp_path, first_pass):
+    vectors, row = np.random.default_rng(0).normal(size=(5000, 32)), 4000
+    queries = vectors[row] + 0.01 * vectors[:100]
+    tiny = vectors[row] * 1e-200
+    vectors[[7, row]] = 0
+    path = tmp_path / "tiny.index"
+    st.Index(vectors, metric="cosine", first_pass=first_pass).save(path)
+
+    # The row keeps the norm and the code of zeros. Loading does not verify so large a segment.
+    saved = path.read_bytes()
+    at = saved.index(vectors[row - 1].tobytes()) + tiny.nbytes
+    path.write_bytes(saved[:at] + tiny.tobytes() + saved[at + tiny.nbytes:])
+    vectors[row] = tiny
+
+    index = st.Index.load(path, first_pass=first_pass)
+    wanted = st.nearest(queries, vectors, 2, "cosine")
+    assert (wanted.indices[:, 0] == row).all()
+    assert_same(index.search(queries, 2), wanted)
+    assert index.search(queries[0], 1).ids.tolist() == [row]
+    assert index.within(queries, 0.99, leave_out=[0]).ids.tolist() == [row] * len(queries)

@@ -205,7 +205,7 @@ static int read_bias(st_py_state *state, PyObject *given, search *made) {
     if (st_py_convert_wide_integers(state, bias, "bias", ST_NEAREST_DOT) < 0) return -1;
     made->options.bias = bias->data;
     if (bias->dtype == made->queries.dtype) return 0;
-    PyErr_Format(PyExc_TypeError, "bias: has dtype %s, and x %s", st_py_dtype_name(given_dtype),
+    PyErr_Format(PyExc_TypeError, "bias: has dtype %s, and x %s; give both the same", st_py_dtype_name(given_dtype),
                  st_py_dtype_name(made->given_queries_dtype));
     return -1;
 }
