@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * mesh_agent.c - a gossip agent (mesh.h) over ZeroMQ. The processes converge to the mean of their numbers. Python agents from
- * spiraltorch.mesh can take part too.
+ * spiraltorch.mesh can take part too, if they have key=False.
  *
  *     mesh_agent 1 10 tcp://127.0.0.1:7001 &
  *     mesh_agent 2 20 tcp://127.0.0.1:7002 tcp://127.0.0.1:7001 &
  *     mesh_agent 3 60 - tcp://127.0.0.1:7002                          ID NUMBER LISTEN [NEIGHBOR...]; "-": do not listen
  *
- * This example has no authentication, so it is limited to the local machine. It also has no timeout for a dead neighbor.
- * spiraltorch/mesh/_carrier.py and _links.py implement both, and describe the frame format.
+ * This example has no authentication, so it is limited to the local machine, where every account can join. It also has no timeout for a
+ * dead neighbor. spiraltorch/mesh/_carrier.py and _links.py implement both, and describe the frame format.
  */
 #include <spiraltorch/spiraltorch.h>
 #include <stdio.h>

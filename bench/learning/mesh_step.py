@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """CPU time and memory of one mesh exchange between two processes on the loopback, compared with an all-reduce by PyTorch's gloo backend.
 
-Every parameter changes before each exchange, and no keys are used. CPU time is the sum over both processes and all their threads, with
-the whole of ``Agent.step()``, less the time of changing the parameters. Memory is the growth of the peak resident set (Linux).
+Every parameter changes before each exchange, and by default no keys are used. CPU time is the sum over both processes and all their
+threads, with the whole of ``Agent.step()``, less the time of changing the parameters. Memory is the growth of the peak resident set
+(Linux).
 """
 from __future__ import annotations
 
@@ -62,7 +63,8 @@ def work(rank: int, options: argparse.Namespace, folder: str, barrier: typing.An
     weights, others = torch.randn(options.parameters), torch.randn(options.parameters)
     gloo_seconds(others, 2)
     resident = megabytes("VmRSS")
-    with Agent([weights], rank, None if rank else "tcp://127.0.0.1:*", [addresses.get()] if rank else []) as agent:
+    listen, neighbours = (None, [addresses.get()]) if rank else ("tcp://127.0.0.1:*", [])
+    with Agent([weights], rank, listen, neighbours, key=None if options.encrypt else False, joins=False, waits=False) as agent:
         if rank == 0:
             addresses.put(agent.address)
         mesh_seconds(rank, agent, weights, barrier, 7)
@@ -76,6 +78,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--parameters", type=int, default=10_000_000)
     parser.add_argument("--repeats", type=int, default=5)
+    parser.add_argument("--encrypt", action="store_true", help="use the default key; gloo never encrypts")
     options, context = parser.parse_args(), multiprocessing.get_context("fork")
     barrier, addresses, results = context.Barrier(2), context.Queue(), context.Queue()
     with tempfile.TemporaryDirectory() as folder:

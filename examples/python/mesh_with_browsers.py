@@ -4,19 +4,22 @@
     sh tools/build_web.sh && node web/serve.mjs &
     python3 examples/python/mesh_with_browsers.py
 
-Open http://127.0.0.1:8400/mesh/ in two tabs. To finish, press Enter here. Needs NumPy, pyzmq and websockets.
+Open http://127.0.0.1:8400/mesh/ in two tabs, and enter the token that is printed here. To finish, press Enter here.
+Needs NumPy, pyzmq and websockets.
 """
 from __future__ import annotations
 
 import argparse
+import os
 import sys
+import tempfile
 import threading
 import time
 
 import numpy
 
 import spiraltorch as st
-from spiraltorch.mesh import Agent
+from spiraltorch.mesh import Agent, make_token
 
 CLASSES, HIDDEN, POINTS, BATCH, LEARNING_RATE = 3, 32, 200, 32, 0.1  # as in web/mesh
 
@@ -51,17 +54,14 @@ class Learner:
 
 
 def train_with_tabs(site: Learner, agent: Agent, keyboard: threading.Thread) -> None:
-    """Take one step per exchange with the slowest tab: a model that trains on one class without exchanges forgets the others."""
-    trained_at: dict[int, int] = {}
+    """Train only while a tab is there: a model that trains on one class by itself forgets the others."""
     while keyboard.is_alive():
-        exchanges = {each.id: each.exchanges for each in agent.neighbours}
-        trains = bool(exchanges) and all(count != trained_at.get(tab, 0) for tab, count in exchanges.items())
-        if trains:
+        tabs = sorted(each.id for each in agent.neighbours if each.exchanges > 0)
+        if tabs:
             site.train()
-            trained_at = exchanges
             if site.steps % 500 == 0:
-                print(f"step {site.steps}: {site.accuracy():.1%} accuracy, with tabs {sorted(exchanges)}", flush=True)
-        agent.step(updates=int(trains))
+                print(f"step {site.steps}: {site.accuracy():.1%} accuracy, with tabs {tabs}", flush=True)
+        agent.step(updates=1 if tabs else 0)  # waits for the slowest tab
         time.sleep(0.002)
 
 
@@ -69,17 +69,21 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--listen", default="ws://127.0.0.1:7002", help="the address that tabs connect to (default: %(default)s)")
     parser.add_argument("--origin", default="http://127.0.0.1:8400", help="the site that serves the page (default: %(default)s)")
-    parser.add_argument("--tokens", metavar="FILE", help="require a token from this file")
+    parser.add_argument("--tokens", metavar="FILE", help="admit the tokens of this file, instead of a new one")
     options, site, central = parser.parse_args(), Learner(1), Learner(CLASSES)
     keyboard = threading.Thread(target=input, daemon=True)
-    with Agent(site.model, 0, options.listen, share=POINTS, origins=options.origin, tokens=options.tokens) as agent:
-        print(f"listening on {agent.address}", flush=True)
-        keyboard.start()
-        train_with_tabs(site, agent, keyboard)
-        # The tabs pause while this agent does not exchange. During settle they would go on training, and forget the first arm.
-        print("paused: click Finish in each tab, then press Enter again", flush=True)
-        sys.stdin.readline()
-        agent.settle()
+    with tempfile.TemporaryDirectory() as folder:
+        tokens = options.tokens or os.path.join(folder, "tokens")
+        if not options.tokens:
+            print("token:", make_token(tokens))
+        with Agent(site.model, 0, options.listen, share=POINTS, origins=options.origin, tokens=tokens) as agent:
+            print(f"listening on {agent.address}", flush=True)
+            keyboard.start()
+            train_with_tabs(site, agent, keyboard)
+            # The tabs wait while this agent makes no progress. During settle they would go on training, and forget the first arm.
+            print("paused: click Finish in each tab, then press Enter again", flush=True)
+            sys.stdin.readline()
+            agent.settle()
     while central.steps < site.steps:
         central.train()
     print(f"after {site.steps} steps: {site.accuracy():.1%} accuracy; central training on all classes: {central.accuracy():.1%}")

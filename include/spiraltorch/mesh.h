@@ -112,7 +112,7 @@ ST_API st_status st_agent_write(st_agent *agent, uint64_t neighbour, void *messa
 /*
  * Processes a received message. An unknown sender becomes a neighbor, and a restarted sender is treated as a new one. Errors:
  * - ST_E_FORMAT: the message is truncated, or has the wrong size, version, run or recipient. The error names the sender. The message is
- *   counted as rejected, and has no other effect.
+ *   counted as rejected, and has no other effect. This error also reports a link that is refused; see sharing.always_averages.
  * - ST_E_CAPACITY: too many neighbors.
  * - ST_E_MEMORY.
  */
@@ -135,13 +135,12 @@ typedef struct st_agent_info {
     int64_t refused;      /* messages rejected so far */
     int32_t is_joining;   /* it is waiting for a neighbor's values */
     int32_t has_rejoined; /* it has adopted a neighbor's values because of sharing.rejoins */
-    double pace;          /* optimizer updates per second; 0 if it is paused, or for the first 32 steps */
-    double scale;         /* the current factor for local changes; see sharing.share */
+    double progress;      /* updates / sharing.share, or what it has taken over from a neighbor */
+    int32_t must_wait;    /* it is ahead of a neighbor: keep exchanging messages, and do not train, until this is 0 */
+    int32_t is_rejected;  /* a link was refused, and this agent is the newcomer on it, so it should stop */
     /*
-     * 1 if this agent or a present or former neighbor has stopped training, while the others went on for 16 of its usual steps. It takes
-     * longer if those are slower, if only some of them go on, or if exchanges are rarer than steps. Unless their data is IID, the model
-     * then forgets the data of the one that stopped. A pause counts until it ends, so read this after settling.
-     * A neighbor's training shows in the changes of its pace, which needs version 2, 33 steps, and a real clock for st_agent_begin_step.
+     * 1 if this agent or a present or former neighbor has stopped training, while another of them went on for over 16 steps. Unless their
+     * data is IID, the model then forgets the data of the one that stopped. Only agents with a share count. Read this after settling.
      */
     int32_t has_uneven_finish;
 } st_agent_info;
@@ -153,9 +152,9 @@ typedef struct st_neighbour_info {
     int32_t is_settled;
     int64_t exchanges;
     double residual;
-    double pace;     /* as in st_agent_info; 0 with version 1 */
-    int32_t version; /* of the protocol on this link; 0 until the neighbor has answered */
-    int32_t has_share;
+    double progress;    /* as it last reported; 0 with version 1 */
+    int32_t version;    /* of the protocol on this link; 0 until the neighbor has answered */
+    int32_t is_refused; /* its model is unrelated. Nothing is averaged, and neither waiting nor settling depends on it */
 } st_neighbour_info;
 
 /* Read the status of an agent, or of its neighbor at a 0-based index. Errors: ST_E_ARGUMENT. */
@@ -165,13 +164,23 @@ ST_API st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st
 /* ---- agents that share arrays in place ---------------------------------------------------------------------------------------- */
 
 /*
- * These agents suit large models. Two of them use version 2 of the protocol: they match arrays by name, send float32 in pieces of bounded
- * size, and skip frozen arrays. With any other agent, or if either has part < 1, messages hold all arrays as one vector in the given order.
+ * These agents suit large models, and training on several machines. Two of them use version 3 of the protocol: they keep in step, match
+ * arrays by name, send float32 in pieces of bounded size, and skip frozen arrays. With any other agent, or if either has part < 1, messages
+ * hold all arrays as one vector in the given order.
  *
- *     st_agent_begin_step(agent, data, 1, seconds);             after each optimizer update
- *     for each received message:   st_agent_read(agent, message, size);
- *     for each neighbor:           st_agent_write(...) and send, until the size is 0 or the neighbor's `awaits` is set
- *     st_agent_end_step(agent, data);
+ *     updates = 1;                                              after each optimizer update
+ *     do {
+ *         st_agent_begin_step(agent, data, updates, seconds);
+ *         for each received message:   st_agent_read(agent, message, size);
+ *         for each neighbor:           st_agent_write(...) and send, until the size is 0 or the neighbor's `awaits` is set
+ *         st_agent_end_step(agent, data);
+ *         st_agent_get_info(agent, &info);
+ *         updates = 0;
+ *     } while (info.must_wait && !info.is_rejected);            and block for a moment, or until a message arrives
+ *
+ * An agent must wait while it is two strides ahead of a neighbor, whose stride is its advance between its last two reports. Its first
+ * training step also waits for each link's handshake. An agent that is late catches up while the others go at half speed. One that joins or
+ * was restarted takes over its neighbor's progress instead. One that does not train follows its neighbors, and holds up nobody.
  *
  * Outside a step, st_agent_read and taking back return ST_E_STATE.
  */
@@ -181,7 +190,7 @@ enum { ST_AGENT_PIECE = 1 << 17 };
 
 enum {
     ST_SHARED_PARAMETER = 0,
-    ST_SHARED_STATISTIC = 1, /* not scaled by `share` or clipped by `topos`; up to 2^80 while no neighbor needs whole vectors */
+    ST_SHARED_STATISTIC = 1, /* not clipped by `topos`; up to 2^80 while no neighbor needs whole vectors */
     ST_SHARED_FROZEN = 2     /* not read, written or sent until st_agent_begin_step receives its data */
 };
 
@@ -204,10 +213,19 @@ typedef struct st_sharing_options {
      */
     int32_t rejoins;
     /*
-     * This agent's weight in the joint objective, such as its number of examples. Each local change is multiplied by share / pace, divided
-     * by the largest such ratio in the mesh. With 0, changes are not scaled, and faster agents weigh more.
+     * The number of updates that advance this agent's progress by 1, such as the batches of its epoch. Neighbors keep their progress in
+     * step, so this is also its weight in the joint objective. An agent that trains needs a share, or never_waits.
      */
     double share;
+    double patience;     /* the seconds for which it waits for a neighbor that makes no progress; 0 means 60 */
+    int32_t never_waits; /* 1: must_wait stays 0, so a faster agent weighs more. Use it for agents that take turns in one thread */
+    /*
+     * 1: never adopt a model, and average with any neighbor. It excludes `joins` and `rejoins`.
+     * 0: a link is refused if either agent has trained and their initial values differ by more than 1%, unless one of them is joining, was
+     * restarted, or has always_averages or takes_back. With the same initial values, the agent adopts a model that has had over twice its
+     * own updates, unless either uses takes_back or damping.
+     */
+    int32_t always_averages;
 } st_sharing_options;
 
 /*
@@ -219,16 +237,25 @@ ST_API st_status st_agent_create_shared(st_context *context, int32_t count, cons
 
 /*
  * st_agent_begin_step adds the changes made to the arrays since the last step. `updates` is the number of optimizer updates behind them,
- * and `now` is in seconds on any monotonic clock. It gives paces and the ages of models, so take short steps also while settling.
+ * and `now` is in seconds on any monotonic clock. It measures patience and the ages of models, so take short steps also while waiting or
+ * settling. A step without updates continues a wait.
  * st_agent_end_step writes the agent's value to the arrays; leave them alone in between.
  * data[i] is NULL for an array that is still frozen. Once its data is given, it is shared like a parameter, by all agents.
  * Errors, after which nothing is modified:
  * - ST_E_RANGE: an element is too large or not finite.
- * - ST_E_STATE: the calls do not alternate, or the agent shares no arrays.
- * - ST_E_ARGUMENT.
+ * - ST_E_STATE: there are updates although must_wait is set, the calls do not alternate, or the agent shares no arrays.
+ * - ST_E_ARGUMENT, also if updates have changed the arrays of an agent that has neither a share nor never_waits.
  */
 ST_API st_status st_agent_begin_step(st_agent *agent, void *const *data, int64_t updates, double now);
 ST_API st_status st_agent_end_step(st_agent *agent, void *const *data);
+
+/*
+ * st_agent_expect says whether a neighbor is still expected that has no link yet, such as a first caller. The first training step then
+ * waits for it too, within its patience. st_agent_end_wait clears must_wait, for example when the application is interrupted.
+ * Errors: ST_E_ARGUMENT.
+ */
+ST_API st_status st_agent_expect(st_agent *agent, int32_t expects);
+ST_API st_status st_agent_end_wait(st_agent *agent);
 
 /*
  * Returns 1 if a frozen array differs from a neighbor's, or a neighbor needs it. Unless its count is 0, exchanges pause until

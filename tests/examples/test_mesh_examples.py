@@ -12,7 +12,7 @@ from project_paths import BUILD
 IN_PYTHON = """
 import numpy, sys, spiraltorch.mesh
 number = numpy.array([10.0])
-with spiraltorch.mesh.Agent({"named": number}, 1, "tcp://127.0.0.1:*") as agent:
+with spiraltorch.mesh.Agent({"named": number}, 1, "tcp://127.0.0.1:*", key=False) as agent:
     print(agent.address, flush=True)
     while sum(each.exchanges > 0 for each in agent.neighbours) < 2:
         agent.step()

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * fuzz_mesh_pieces.c - version 2 of the mesh protocol. Two agents that share arrays exchange messages, and the input says how to damage
+ * fuzz_mesh_pieces.c - version 3 of the mesh protocol. Two agents that share arrays exchange messages, and the input says how to damage
  * each one, so that damaged messages still carry valid link names. The first byte chooses the options. Then, for each message: a control
  * byte, followed by up to three edits of a 16-bit offset and a byte to add there.
  */
@@ -14,7 +14,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { BYTES = 512, EDITS = 3, SAME_SENDER = 4, LOST = 8, SETTLES = 16, RESTARTS = 0xe0 };
+enum { BYTES = 640, EDITS = 3, SAME_SENDER = 4, LOST = 8, SETTLES = 16, RESTARTS = 0xe0 };
 
 typedef struct site {
     st_agent *agent;
@@ -36,7 +36,8 @@ static void start(site *at, st_context *context, uint64_t id, uint8_t choices) {
     options.part = choices & 32 && id == 0 ? 0.3 : 1;
     options.damping = choices & 64 ? 0.01 : 1;
     st_agent_destroy(at->agent);
-    *at = (site){.weights = {1, 2, (float)id}, .variance = {choices & 32 ? 1 : 1e12}, .data = {at->weights, at->variance}};
+    *at = (site){
+        .weights = {1, 2, choices & 128 ? (float)id : 0}, .variance = {choices & 32 ? 1 : 1e12}, .data = {at->weights, at->variance}};
     require(st_agent_create_shared(context, 4, arrays, at->data, &options, &sharing, &at->agent) == ST_OK);
     if (id == 0) require(st_agent_connect(at->agent, 1) == ST_OK);
 }
@@ -52,7 +53,7 @@ static void deliver(site *to, const uint8_t *bytes, size_t size, double now) {
     if (status == ST_OK) {
         status = st_agent_read(to->agent, own, (int64_t)size);
         require(status == ST_OK || status == ST_E_FORMAT || status == ST_E_CAPACITY);
-        require(st_agent_end_step(to->agent, to->data) == ST_OK);
+        require(st_agent_end_step(to->agent, to->data) == ST_OK && st_agent_end_wait(to->agent) == ST_OK);
     }
     free(own);
 }

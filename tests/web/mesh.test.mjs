@@ -3,10 +3,9 @@
 // with the package, pyzmq and websockets. With ST_TEST_MESH_STEPS of 3000 or more, the model must match central training.
 // ST_TEST_SCREENSHOT names a PNG file for a screenshot of a tab.
 import assert from 'node:assert/strict';
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
+import { spawn, spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import net from 'node:net';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -23,22 +22,33 @@ test('invalid arguments are named', async () => {
     for (const [model, options, message] of [
         [[w], {}, /^model: expected an object/], [{ w: [1] }, {}, /^model: "w" is an Array/], [{ w: Float32Array.of(NaN) }, {}, /"w" has NaN/],
         [{ a: w, b: w.subarray(1) }, {}, /"a" and "b" overlap/], [{ w }, { id: -1 }, /^id:/], [{ w }, { share: 0 }, /^share:/],
-        [{ w }, { damping: 2 }, /damping: 2/], [{ w }, { joins: 1 }, /^joins:/], [{ w }, { listen: 'x' }, /"listen" is not one of/],
+        [{ w }, { damping: 2 }, /damping: 2/], [{ w }, { joins: 1 }, /^joins:/], [{ w }, { waits: 'no' }, /^waits:/],
+        [{ w }, { listen: 'x' }, /"listen" is not one of/],
         [{ w }, { neighbours: 'tcp://127.0.0.1:1' }, /^neighbours: expected/], [{ w }, { neighbours: 'ws://127.0.0.1:1/?token=x' }, /use the option token/],
         [{ w }, { neighbours: 'ws://mesh.invalid:1', token: 'x' }, /needs wss/], [{ w }, { neighbours: 'wss://mesh.invalid:1' }, /and a token/],
     ]) await assert.rejects(Agent.create(model, options), { message });
 });
 
 test('an agent without neighbors keeps its changes, and survives a NaN', async () => {
-    const w = Float32Array.of(1, 2), agent = await Agent.create(new Map([['w', w]]), { id: 2n ** 63n });
+    const w = Float32Array.of(1, 2), agent = await Agent.create(new Map([['w', w]]), { id: 2n ** 63n, share: 4 });
     w[0] = NaN;
     assert.throws(() => agent.step(), { name: 'RangeError', message: /"w" has NaN/ });
     w[0] = -0.25;
-    agent.step();
+    await agent.step();
     await agent.settle();
-    assert.deepEqual([[...w], agent.neighbours, agent.scale, agent.id], [[-0.25, 2], [], 1, 2n ** 63n]);
+    assert.deepEqual([[...w], agent.neighbours, agent.progress, agent.id], [[-0.25, 2], [], 0.25, 2n ** 63n]);
     agent.close();
     assert.throws(() => agent.step(), /closed/);
+});
+
+test('training needs a share, or waits: false', async () => {
+    const w = new Float32Array(1), agent = await Agent.create({ w }), free = await Agent.create({ w }, { waits: false });
+    await agent.step();
+    w[0] = 1;
+    assert.throws(() => agent.step(), { name: 'TypeError', message: /^share: is missing.*waits: false/ });
+    await free.step();
+    assert.equal(w[0], 1);
+    for (const each of [agent, free]) each.close();
 });
 
 test('agents get different ids without the global crypto, as in Node 18', async (t) => {
@@ -61,7 +71,7 @@ test('random frames from a neighbor change nothing, and are reported', async (t)
     t.after(() => agent.close());
     sockets[0].send = () => {};
     for (let count = 0; count < 500; count++) {
-        const start = ['', 'id', 'no', 'STgm\x01', 'STgm\x02\x04', 'STgm\x02\x05', 'STgm\x02\x06'][below(7)];
+        const start = ['', 'id', 'no', 'STgm\x01', 'STgm\x03\x04', 'STgm\x03\x05', 'STgm\x03\x06'][below(7)];
         const length = [0, 1, 9, 10, 104, 176, 200, 900, 5000][below(9)];
         const frame = Uint8Array.from({ length }, (_, at) => at < start.length ? start.charCodeAt(at) : below(4) ? 0 : below(256));
         sockets[0].onmessage({ data: below(20) ? frame.buffer : start });
@@ -85,6 +95,33 @@ function joinSockets(t) {
     return () => sockets.forEach((socket, id) => socket.onmessage({ data: Uint8Array.of(...Buffer.from('id'), 1 - id, 0, 0, 0, 0, 0, 0, 0).buffer }));
 }
 
+test('a step that is not awaited is an error, and no wait outlasts the patience', async (t) => {
+    joinSockets(t);
+    const w = new Float32Array(1), agent = await Agent.create({ w }, { neighbours: 'ws://127.0.0.1:1', share: 1, patience: 0.3 }), began = Date.now();
+    t.after(() => agent.close());
+    w[0] = 1;
+    const waiting = agent.step();
+    assert.throws(() => agent.step(), /write await agent.step\(\)/);
+    await waiting;
+    assert.ok(Date.now() - began > 250);
+    await agent.step();
+    assert.equal(agent.progress, 2);
+});
+
+test('an agent that started from other weights is rejected', async (t) => {
+    const greet = joinSockets(t), models = [Float32Array.of(1), Float32Array.of(5)], agents = [];
+    for (const [id, w] of models.entries()) {
+        agents.push(await Agent.create({ w }, { id, neighbours: 'ws://127.0.0.1:1', share: 1, onWarning() {} }));
+        t.after(() => agents[id].close());
+    }
+    greet();
+    models[1][0] = 6;
+    await assert.rejects(async () => {
+        for (let step = 0; step < 20; step++) for (const agent of agents) await agent.step();
+    }, /started from other weights.*same seed.*joins: true/);
+    assert.deepEqual(models.map(([value]) => value), [1, 6]);
+});
+
 for (const [steps, expected] of [[[100, 200], 1], [[200, 100], 1], [[100, 103], 0]]) {
     test(`after ${steps.join(' and ')} steps, settle warns ${expected} times of an uneven finish`, async (t) => {
         const greet = joinSockets(t), models = steps.map(() => new Float32Array(1)), warnings = steps.map(() => []), agents = [];
@@ -94,11 +131,11 @@ for (const [steps, expected] of [[[100, 200], 1], [[200, 100], 1], [[100, 103], 
         }
         greet();
         for (let step = 0; step < Math.max(...steps); step++) {
-            agents.forEach((agent, id) => {
+            for (const [id, agent] of agents.entries()) { // in one thread, neither may wait for the other
                 const updates = Number(step < steps[id]);
                 models[id][0] += updates;
-                agent.step(updates);
-            });
+                await agent.step(updates);
+            }
         }
 
         for (let round = 0; round < 2; round++) await Promise.all(agents.map((agent) => agent.settle({ tolerance: 1e-4 })));
@@ -107,33 +144,128 @@ for (const [steps, expected] of [[[100, 200], 1], [[200, 100], 1], [[100, 103], 
     });
 }
 
-/** Opens the demo page, and starts it. Its latest report is `last`. */
-async function join(browser, address, token, label) {
-    const tab = await browser.open('/site/mesh/index.html');
+/** Opens the demo page, and starts it. Its latest report is `last`. `script` runs before the page's own. */
+async function join(browser, address, token, label, script) {
+    const tab = await browser.open('/site/mesh/index.html', script);
+    await tab.until('!document.getElementById("start").disabled');
     await tab.evaluate(`addEventListener('report', ({ detail }) => { globalThis.last = detail; });
         for (const [name, value] of Object.entries(${JSON.stringify({ address, token, label })})) document.forms[0].elements[name].value = value;
         document.getElementById('start').click()`);
     return tab;
 }
 
+/** Starts Python. `expect` resolves to the match of the next line that matches a pattern. */
+function runPython(t, words) {
+    const child = spawn(python, words, { stdio: ['pipe', 'pipe', 'inherit'] });
+    t.after(() => child.kill());
+    const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+    const expect = async (pattern) => {
+        for (let line; !(line = await lines.next()).done;) if (pattern.test(line.value)) return pattern.exec(line.value);
+        throw new Error(`the Python agent ended before printing ${pattern}`);
+    };
+    return { child, expect };
+}
+
+async function runExample(t, browser) {
+    const { child, expect } = runPython(t, [example, '--listen', 'ws://127.0.0.1:*', '--origin', browser.origin]);
+    const [, token] = await expect(/^token: (.*)/), [, address] = await expect(/^listening on (.*)/);
+    return { child, expect, token, address };
+}
+
 const skip = missing('chromium') || (lacksPython && 'no Python with spiraltorch, NumPy, pyzmq and websockets');
+const WARNING = 'document.getElementById("warning").value';
+
+// It descends toward 0, and the tab toward 1.
+const QUADRATIC = `
+import sys, time, numpy, spiraltorch.mesh
+w = numpy.zeros(1, "f4")
+with spiraltorch.mesh.Agent({"w": w}, 0, "ws://127.0.0.1:*", key=False, origins=sys.argv[1], share=50, patience=600) as agent:
+    print(agent.address, flush=True)
+    while agent.progress < 4:
+        w -= 0.05 * (1 - agent.progress / 4) * w
+        agent.step()
+        time.sleep(float(sys.argv[2]))
+    agent.settle()`;
+
+test('a tab keeps in step with a slower or a faster Python agent', { skip }, (t) => withTabs(async (browser) => {
+    const tab = await browser.open('/site/mesh/index.html');
+    for (const [pythonSeconds, tabMilliseconds] of [[0.024, 4], [0.004, 24]]) {
+        const [address] = await runPython(t, ['-c', QUADRATIC, browser.origin, pythonSeconds]).expect(/^ws:.*/);
+        const [value, count, warnings] = await tab.evaluate(`(async () => {
+            const { Agent } = await import('/site/spiraltorch/mesh.js'), w = new Float32Array(1), warnings = [];
+            const agent = await Agent.create({ w }, { neighbours: '${address}', share: 50, patience: 600, onWarning: (text) => warnings.push(text) });
+            let count = 0;
+            for (; agent.progress < 4; count++) {
+                w[0] -= 0.05 * (1 - agent.progress / 4) * (w[0] - 1);
+                await agent.step();
+                await new Promise((resolve) => setTimeout(resolve, ${tabMilliseconds}));
+            }
+            await agent.settle();
+            agent.close();
+            return [w[0], count, warnings];
+        })()`);
+        t.diagnostic(`the optimum is 0.5, and they reach ${value}`);
+        assert.ok(Math.abs(value - 0.5) < 0.05, `${value}`);
+        assert.deepEqual([count, warnings], [200, []]);
+    }
+}));
+
+// Counts the worker's reports. While `isBusy`, the page seems to be still drawing.
+const WATCH_WORKER = `{
+    const Real = Worker;
+    globalThis.reports = 0;
+    globalThis.Worker = class extends Real {
+        constructor(...words) {
+            super(...words);
+            this.addEventListener('message', () => { globalThis.reports++; });
+        }
+        postMessage(data) {
+            if (data !== 'drawn' || !globalThis.isBusy) super.postMessage(data);
+        }
+    };
+}`;
+
+test('the page shows its real state', { skip }, (t) => withTabs(async (browser) => {
+    const { token, address } = await runExample(t, browser);
+
+    // The address has no listener until the relay is opened.
+    const relay = net.createServer((socket) => {
+        const onward = net.connect(new URL(address).port, '127.0.0.1');
+        for (const each of [socket, onward]) each.on('error', () => {}).pipe(each === socket ? onward : socket);
+    });
+    await new Promise((resolve) => relay.listen(0, '127.0.0.1', resolve));
+    const { port } = relay.address();
+    await new Promise((resolve) => relay.close(resolve));
+    t.after(() => relay.close());
+    const first = await join(browser, `ws://127.0.0.1:${port}`, token, 1, WATCH_WORKER);
+    await first.until(`/cannot connect/.test(${WARNING}) && last.state === 'connecting'`);
+    assert.ok(await first.evaluate('document.getElementById("warning").getBoundingClientRect().bottom < document.getElementById("canvas").getBoundingClientRect().top'));
+    relay.listen(port, '127.0.0.1');
+    await first.until(`last.state === 'training' && last.steps > 0`);
+    assert.equal(await first.evaluate(WARNING), '');
+
+    // At most the report of the new state and the one before it are under way.
+    await first.evaluate('globalThis.isBusy = true; globalThis.reports = 0; new Promise((resolve) => setTimeout(resolve, 2000))');
+    const reports = await first.evaluate('reports');
+    assert.ok(reports <= 2, `${reports} reports`);
+    await first.evaluate('globalThis.isBusy = false');
+
+    const tabs = [first, await join(browser, address, token, 1)], isRejected = `/Choose the other class/.test(${WARNING}) && last.state === 'stopped'`;
+    let rejected;
+    for (const deadline = Date.now() + 600_000; !rejected;) {
+        assert.ok(Date.now() < deadline, 'neither tab was told to choose the other class');
+        for (const tab of tabs) if (await tab.evaluate(`new Promise((resolve) => setTimeout(resolve, 50)).then(() => ${isRejected})`)) rejected = tab;
+    }
+    await rejected.evaluate('const { label } = document.forms[0].elements; label.value = 2; label.dispatchEvent(new Event("change"))');
+    await rejected.until(`last.state === 'training' && last.steps > 20 && ${WARNING} === ''`);
+}));
 
 test('two tabs and a Python agent reach one model, with a tab closed and reopened', { skip }, async (t) => {
-    const folder = mkdtempSync(path.join(tmpdir(), 'spiraltorch-mesh-')), tokens = path.join(folder, 'tokens');
-    t.after(() => rmSync(folder, { recursive: true, force: true }));
-    const token = execFileSync(python, ['-m', 'spiraltorch.mesh', 'token', tokens], { encoding: 'utf8' }).trim();
     await withTabs(async (browser) => {
-        const child = spawn(python, [example, '--listen', 'ws://127.0.0.1:*', '--origin', browser.origin, '--tokens', tokens], { stdio: ['pipe', 'pipe', 'inherit'] });
-        t.after(() => child.kill());
-        const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-        const expect = async (pattern) => {
-            for (let line; !(line = await lines.next()).done;) if (pattern.test(line.value)) return pattern.exec(line.value);
-            throw new Error(`the Python agent ended before printing ${pattern}`);
-        };
-        const [, address] = await expect(/^listening on (.*)/);
+        const { child, expect, token, address } = await runExample(t, browser);
 
         const stranger = await join(browser, address, 'wrong', 1);
-        await stranger.until('/the token is missing or not valid/.test(document.getElementById("warning").value)');
+        await stranger.until(`/the token is missing or not valid/.test(${WARNING})`);
         await stranger.close();
 
         const tabs = [await join(browser, address, token, 1), await join(browser, address, token, 2)];

@@ -11,10 +11,10 @@ static uint64_t supplied_seed;
 
 uint64_t st_fresh_seed(void) { return supplied_seed; }
 
-/* names: one after the other, each ending in a 0 byte. joins: 1 always, 0 never, -1 after a restart. Returns NULL on failure. */
+/* names: one after the other, each ending in a 0 byte. joins: 1 always, 0 never, -1 the default. Returns NULL on failure. */
 WEB_EXPORT(agent_open)
 st_agent *web_agent_open(int32_t count, const char *names, const int32_t *lengths, void *const *data, uint64_t id, uint64_t run,
-                         uint64_t seed, int32_t joins, double share, double damping) {
+                         uint64_t seed, int32_t joins, double share, double damping, double patience, int32_t waits) {
     st_shared_array *arrays = calloc((size_t)count + 1, sizeof *arrays);
     if (arrays == NULL) return NULL;
     for (int32_t i = 0; i < count; i++, names += strlen(names) + 1)
@@ -24,7 +24,12 @@ st_agent *web_agent_open(int32_t count, const char *names, const int32_t *length
     options.run = run;
     options.joins = joins > 0;
     options.damping = damping;
-    const st_sharing_options sharing = {.struct_size = sizeof sharing, .rejoins = joins < 0, .share = share};
+    const st_sharing_options sharing = {.struct_size = sizeof sharing,
+                                        .rejoins = joins < 0,
+                                        .share = share,
+                                        .patience = patience,
+                                        .never_waits = !waits,
+                                        .always_averages = joins == 0};
     st_agent *agent = NULL;
     supplied_seed = seed;
     (void)st_agent_create_shared(NULL, count, arrays, data, &options, &sharing, &agent);
@@ -46,6 +51,10 @@ WEB_EXPORT(agent_begin_step) st_status web_agent_begin_step(st_agent *agent, voi
 
 WEB_EXPORT(agent_end_step) st_status web_agent_end_step(st_agent *agent, void *const *data) { return st_agent_end_step(agent, data); }
 
+WEB_EXPORT(agent_expect) st_status web_agent_expect(st_agent *agent, int32_t expects) { return st_agent_expect(agent, expects); }
+
+WEB_EXPORT(agent_end_wait) st_status web_agent_end_wait(st_agent *agent) { return st_agent_end_wait(agent); }
+
 WEB_EXPORT(agent_message_size) double web_agent_message_size(const st_agent *agent) { return (double)st_agent_message_size(agent); }
 
 /* Returns the size of the message, or a status below 0. `message` holds agent_message_size bytes. */
@@ -59,20 +68,21 @@ WEB_EXPORT(agent_read) st_status web_agent_read(st_agent *agent, const void *mes
     return st_agent_read(agent, message, size);
 }
 
-/* Writes is_settled, is_joining, has_rejoined, scale, pace and has_uneven_finish. */
+/* Writes is_settled, is_joining, has_rejoined, progress, must_wait, is_rejected and has_uneven_finish. */
 WEB_EXPORT(agent_status) void web_agent_status(const st_agent *agent, double *fields) {
     st_agent_info info = {.struct_size = sizeof info};
     (void)st_agent_get_info(agent, &info);
-    const double all[] = {info.is_settled, info.is_joining, info.has_rejoined, info.scale, info.pace, info.has_uneven_finish};
+    const double all[] = {info.is_settled, info.is_joining,  info.has_rejoined,     info.progress,
+                          info.must_wait,  info.is_rejected, info.has_uneven_finish};
     memcpy(fields, all, sizeof all);
 }
 
-/* Writes awaits, is_settled, exchanges, residual, pace and has_share. Returns 0 if there is no such neighbor. */
+/* Writes awaits, is_settled, exchanges, residual and is_refused. Returns 0 if there is no such neighbor. */
 WEB_EXPORT(agent_link) int32_t web_agent_link(const st_agent *agent, uint64_t id, double *fields) {
     st_neighbour_info info = {.struct_size = sizeof info};
     for (int32_t i = 0; st_agent_get_neighbour(agent, i, &info) == ST_OK; i++) {
         if (info.id != id) continue;
-        const double all[] = {info.awaits, info.is_settled, (double)info.exchanges, info.residual, info.pace, info.has_share};
+        const double all[] = {info.awaits, info.is_settled, (double)info.exchanges, info.residual, info.is_refused};
         memcpy(fields, all, sizeof all);
         return 1;
     }

@@ -8,13 +8,18 @@ export interface AgentOptions {
     token?: string;
     /** Identifies the training run. Agents with a different value are rejected. 0 by default. */
     run?: number | bigint;
-    /** This agent's weight in the joint objective, such as its number of examples. Give it to all agents, or to none. */
+    /** The steps of one epoch. Neighbors keep their `progress` in step, so this is also the agent's weight. Training needs it, or waits: false. */
     share?: number;
-    /** true: start from a neighbor's model. false: never. null, the default: only after a restart of this agent or that neighbor. */
+    /** false: never wait, so a faster agent's data weighs more. Without `share`, nobody waits for this agent either. */
+    waits?: boolean;
+    /**
+     * true: start from a neighbor's model and progress. false: average with any model. null, the default: reject a neighbor that started from
+     * other weights, and adopt its model only if that is further on, or after a restart of this agent or that neighbor.
+     */
     joins?: boolean | null;
     /** Below 1, each model is only pulled toward nearby models. Must be the same for all agents. */
     damping?: number;
-    /** The seconds after which a silent neighbor is dropped and dialed again. 60 by default. */
+    /** The seconds after which a silent neighbor is dropped and dialed again, and the longest wait without progress. 60 by default. */
     patience?: number;
     /** Receives each distinct warning once. console.warn by default. */
     onWarning?: (text: string) => void;
@@ -37,15 +42,17 @@ export class Agent {
     static create(model: Record<string, Float32Array> | Map<string, Float32Array>, options?: AgentOptions): Promise<Agent>;
     readonly id: bigint;
     readonly neighbours: Neighbour[];
-    /** The factor by which `share` currently multiplies local changes, at most 1. */
-    readonly scale: number;
+    /** The steps so far divided by `share`. An agent that joins or was restarted takes over its neighbor's in its first training step. */
+    readonly progress: number;
     /** Whether it is still waiting for a neighbor's model. */
     readonly isJoining: boolean;
     /**
-     * Applies received updates to the arrays, and sends the local changes. Call it after `updates` optimizer steps (1 by default), and yield
-     * to the event loop between calls, so that messages can arrive. Throws a RangeError if a value is not finite or beyond 2^28.
+     * Applies received updates to the arrays, and sends the local changes. Await it after `updates` optimizer steps (1 by default); with 0,
+     * the agent only relays. It resolves once the agent is no longer ahead of its neighbors. Agents of one mesh in one thread never wait.
+     * Throws a RangeError if a value is not finite or beyond 2^28, a TypeError if the agent trains with neither `share` nor waits: false,
+     * and an Error if the last step still waits. Rejects if the agent is new, and its neighbor refuses it.
      */
-    step(updates?: number): void;
+    step(updates?: number): Promise<void>;
     /**
      * Resolves once all agents are settling and agree within `tolerance` (1e-6). Rejects after `timeout` seconds, or if a neighbor refuses.
      * Warns once if this agent or a neighbor stopped training while another went on, which is harmless only with IID data.

@@ -8,10 +8,14 @@ import { compile, Instance, locate, textOf } from './module.js';
 const LIMIT = 2 ** 28, PIECE = 2 ** 17; // of mesh.h
 const FIRST_PAUSE = 0.25, LONGEST_PAUSE = 8; // seconds before an unanswered request is repeated; they double
 const FAREWELL = 2; // seconds that a settled agent stays for neighbors that do not know yet
-const UNEQUAL_PACES = 3; // the ratio from which agents without a share warn
+const LONGEST_TURN = 0.004; // seconds after which a step yields to the event loop even without a wait, so that messages arrive
 const UNEVEN_FINISH = 'saw an agent stop training while another went on, so the model may have forgotten the data of the one that stopped. '
-    + 'This is harmless with IID data. Otherwise, train all agents until one deadline, with a share and a learning rate that decays toward it';
-const OPTIONS = ['id', 'neighbours', 'token', 'run', 'share', 'joins', 'damping', 'patience', 'onWarning', 'wasm'];
+    + 'This is harmless with IID data. Otherwise, train all agents for the same number of epochs';
+const UNRELATED = 'started from other weights than this agent, and one of them has trained, so their mean would be useless. Initialize all '
+    + "models with the same seed, or give joins: true to the agent that is to adopt the other's model, or joins: false to average them";
+const NO_SHARE = 'share: is missing, but the model has changed. Give the steps of one epoch, so that agents keep in step. '
+    + "Or give waits: false, and a faster agent's data weighs more";
+const OPTIONS = ['id', 'neighbours', 'token', 'run', 'share', 'waits', 'joins', 'damping', 'patience', 'onWarning', 'wasm'];
 
 const now = () => performance.now() / 1000;
 // Returns 64 bits for an identifier, which need not be secret. Node 18 has no global crypto.
@@ -50,6 +54,7 @@ function entriesOf(model) {
 }
 
 export class Agent {
+    static #all = new Set(); // the open agents of this thread
     #instance;
     #agent;
     #arrays;
@@ -58,12 +63,13 @@ export class Agent {
     #fields;
     #peers = [];
     #patience;
-    #hasShare;
+    #run;
     #onWarning;
     #warned = new Set();
     #wake = () => {};
-    #isSettling = false;
+    #pending = ''; // the method whose promise must be awaited first
     #steppedAt = now();
+    #yieldedAt = now();
 
     static async create(model, options) {
         const { wasm = locate('spiraltorch-mesh.wasm', () => new URL('./spiraltorch-mesh.wasm', import.meta.url)) } = optionsOf(options, OPTIONS);
@@ -75,9 +81,10 @@ export class Agent {
     /** Use Agent.create. Each agent has its own instance of the module, whose memory goes with it. */
     constructor(instance, entries, options) {
         if (!(instance instanceof Instance)) throw new TypeError('use await Agent.create(model, options)');
-        const { id = random() >> 11n, neighbours = [], token = '', run = 0, share, joins = null, damping = 1, patience = 60 } = options;
+        const { id = random() >> 11n, neighbours = [], token = '', run = 0, share, waits = true, joins = null, damping = 1, patience = 60 } = options;
         if (typeof token !== 'string') throw new TypeError('token: expected a string');
         if (joins !== null && typeof joins !== 'boolean') throw new TypeError(`joins: expected true, false or null, got ${show(joins)}`);
+        if (typeof waits !== 'boolean') throw new TypeError(`waits: expected true or false, got ${show(waits)}`);
         const addresses = new Set((Array.isArray(neighbours) ? neighbours : [neighbours]).map((address) => checkAddress(address, token)));
         if (addresses.size > 0 && typeof WebSocket !== 'function') throw new TypeError('neighbours: WebSocket is missing here; use a browser, or Node 22');
         this.#onWarning = options.onWarning ?? ((text) => console.warn(text));
@@ -85,16 +92,17 @@ export class Agent {
         this.id = identifier(id, 'id');
         this.#instance = instance;
         this.#patience = positive(patience, 'patience');
-        this.#hasShare = share !== undefined;
-        this.#open(entries, identifier(run, 'run'), joins === null ? -1 : Number(joins), this.#hasShare ? positive(share, 'share') : 0, positive(damping, 'damping'));
+        this.#run = identifier(run, 'run');
+        this.#open(entries, joins === null ? -1 : Number(joins), share === undefined ? 0 : positive(share, 'share'), positive(damping, 'damping'), waits);
         const largest = instance.exports.agent_message_size(this.#agent);
         this.#message = { address: instance.allocate(largest), largest };
-        this.#fields = instance.allocate(6 * 8);
+        this.#fields = instance.allocate(7 * 8);
         const settings = { token, largest, queue: 8 + largest / (8 * PIECE), onActivity: () => this.#wake(), warn: (text) => this.#warn(text) };
         this.#peers = [...addresses].map((address) => ({ dialer: new Dialer(address, settings), id: undefined, silence: 0, due: 0, pause: FIRST_PAUSE, refusal: '' }));
+        Agent.#all.add(this);
     }
 
-    #open(entries, run, joins, share, damping) {
+    #open(entries, joins, share, damping, waits) {
         const instance = this.#instance, put = (array) => {
             const address = instance.allocate(array.byteLength);
             instance.view(array.constructor, address, array.length).set(array);
@@ -104,7 +112,8 @@ export class Agent {
         this.#data = put(Uint32Array.from(this.#arrays, ({ address }) => address));
         this.#copyIn();
         this.#agent = instance.exports.agent_open(entries.length, put(bytesOf(entries.map(([name]) => `${name}\0`).join(''))),
-            put(Int32Array.from(this.#arrays, ({ length }) => length)), this.#data, this.id, run, random(), joins, share, damping);
+            put(Int32Array.from(this.#arrays, ({ length }) => length)), this.#data, this.id, this.#run, random(), joins, share, damping,
+            this.#patience, waits);
         if (this.#agent === 0) throw this.#outOfRange() ?? instance.failure();
     }
 
@@ -112,18 +121,19 @@ export class Agent {
         return this.#links().map(({ id, exchanges, residual }) => ({ id, exchanges, residual }));
     }
 
-    get scale() {
-        return this.#status().scale;
+    get progress() {
+        return this.#status().progress;
     }
 
     get isJoining() {
-        return this.#status().isJoining;
+        return this.#status().isJoining !== 0;
     }
 
     step(updates = 1) {
         if (whole(updates, 'updates') < 0) throw new RangeError(`updates: ${updates} is below 0`);
         this.#checkUsable();
         this.#stepping(updates);
+        return this.#keepInStep();
     }
 
     async settle(options) {
@@ -131,11 +141,11 @@ export class Agent {
         if (!(positive(tolerance, 'tolerance') >= 1e-8)) throw new RangeError(`tolerance: ${tolerance}; give at least 1e-8`);
         const deadline = now() + positive(timeout, 'timeout');
         this.#checkUsable();
-        this.#isSettling = true;
+        this.#pending = 'settle';
         try {
             await this.#comeToRest(tolerance, deadline);
         } finally {
-            this.#isSettling = false;
+            this.#pending = '';
             if (this.#agent) this.#instance.exports.agent_settle(this.#agent, -1);
         }
     }
@@ -145,12 +155,13 @@ export class Agent {
         if (this.#agent) this.#instance.exports.agent_close(this.#agent);
         this.#agent = 0;
         this.#peers = [];
+        Agent.#all.delete(this);
         this.#wake();
     }
 
     #checkUsable() {
         if (!this.#agent) throw new Error('the agent is closed');
-        if (this.#isSettling) throw new Error('the agent is settling; await settle() first');
+        if (this.#pending) throw new Error(`the agent is still waiting for its neighbors; write await agent.${this.#pending}()`);
     }
 
     #warn(text, topic = text) {
@@ -161,18 +172,28 @@ export class Agent {
 
     #status() {
         this.#instance.exports.agent_status(this.#agent, this.#fields);
-        const [isSettled, isJoining, hasRejoined, scale, pace, hasUnevenFinish] = this.#instance.view(Float64Array, this.#fields, 6);
-        return { isSettled: !!isSettled, isJoining: !!isJoining, hasRejoined: !!hasRejoined, scale, pace, hasUnevenFinish: !!hasUnevenFinish };
+        const [isSettled, isJoining, hasRejoined, progress, mustWait, isRejected, hasUnevenFinish] = this.#instance.view(Float64Array, this.#fields, 7);
+        return { isSettled, isJoining, hasRejoined, progress, mustWait, isRejected, hasUnevenFinish };
     }
 
     #link(id) {
         if (id === undefined || !this.#instance.exports.agent_link(this.#agent, id, this.#fields)) return undefined;
-        const [awaits, isSettled, exchanges, residual, pace, hasShare] = this.#instance.view(Float64Array, this.#fields, 6);
-        return { id, awaits, isSettled, exchanges, residual, pace, hasShare };
+        const [awaits, isSettled, exchanges, residual, isRefused] = this.#instance.view(Float64Array, this.#fields, 5);
+        return { id, awaits, isSettled, exchanges, residual, isRefused };
     }
 
     #links() {
-        return this.#peers.flatMap(({ id }) => this.#link(id) ?? []);
+        return this.#peers.flatMap(({ id }) => this.#link(id) ?? []).filter(({ isRefused }) => !isRefused);
+    }
+
+    #expectsSomeone() {
+        return this.#peers.some(({ id, silence }) => id === undefined && silence < this.#patience);
+    }
+
+    /** Whether this thread also steps another agent of this mesh, which may stand still during a wait. */
+    #takesTurns() {
+        const count = (agent) => agent.#arrays.reduce((sum, { length }) => sum + length, 0);
+        return [...Agent.#all].some((other) => other.id !== this.id && other.#run === this.#run && count(other) === count(this));
     }
 
     #copyIn() {
@@ -194,8 +215,13 @@ export class Agent {
     #stepping(updates) {
         const instance = this.#instance, time = now();
         this.#copyIn();
+        instance.exports.agent_expect(this.#agent, this.#expectsSomeone());
         const status = instance.exports.agent_begin_step(this.#agent, this.#data, updates, time);
-        if (status !== 0) throw this.#outOfRange() ?? instance.failure(status);
+        if (status !== 0) {
+            const failure = instance.failure(status);
+            throw failure.message.startsWith('sharing.share') ? new TypeError(NO_SHARE) : this.#outOfRange() ?? failure;
+        }
+        if (this.#status().mustWait && this.#takesTurns()) instance.exports.agent_end_wait(this.#agent);
         const passed = Math.min(time - this.#steppedAt, this.#patience / 8); // this agent's own pause is not the others' silence
         this.#steppedAt = time;
         try {
@@ -208,13 +234,46 @@ export class Agent {
     }
 
     #review() {
-        const { hasRejoined, pace } = this.#status(), links = this.#hasShare ? [] : this.#links();
+        const { hasRejoined } = this.#status();
         for (const { dialer, refusal } of this.#peers) if (refusal) this.#warn(`${dialer.address} ${refusal}`);
         if (hasRejoined) this.#warn("was restarted, and has adopted a neighbor's model (or it is new, and that neighbor was restarted); give joins: false to average its own instead");
-        for (const link of links) {
-            const slower = Math.min(pace, link.pace), faster = Math.max(pace, link.pace);
-            if (link.hasShare) this.#warn(`has no share, unlike agent ${link.id}, so its changes are not scaled; give one to all agents`, 'share');
-            else if (slower > 0 && faster > UNEQUAL_PACES * slower) this.#warn(`its pace differs much from that of agent ${link.id}; give all agents a share`, 'share');
+    }
+
+    /** Throws if this agent was rejected as a newcomer. With `isStrict`, also for any other refusal. */
+    #checkAdmitted(isStrict) {
+        if (this.#status().isRejected && !this.#expectsSomeone()) {
+            throw new Error(`agent ${this.id}: agent ${this.#peers.find(({ id }) => this.#link(id)?.isRefused).id} ${UNRELATED}`);
+        }
+        const refused = isStrict && this.#peers.find(({ refusal, dialer }) => refusal || dialer.rejection);
+        if (refused) throw new Error(`agent ${this.id}: ${refused.dialer.rejection || `${refused.dialer.address} ${refused.refusal}`}`);
+    }
+
+    /** Resolves when a frame arrives, or after some milliseconds. */
+    async #pause(milliseconds) {
+        await new Promise((resolve) => {
+            const timer = setTimeout(resolve, milliseconds);
+            this.#wake = () => resolve(clearTimeout(timer));
+        });
+        this.#yieldedAt = now();
+    }
+
+    async #keepInStep() {
+        this.#checkAdmitted(false);
+        if (!this.#status().mustWait) {
+            if (this.#peers.length > 0 && now() > this.#yieldedAt + LONGEST_TURN) await this.#pause(0);
+            return;
+        }
+        this.#pending = 'step';
+        try {
+            do {
+                this.#checkAdmitted(!this.#links().some(({ exchanges }) => exchanges));
+                await this.#pause(50);
+                if (!this.#agent) throw new Error('the agent is closed');
+                this.#stepping(0);
+            } while (this.#status().mustWait);
+        } finally {
+            this.#pending = '';
+            if (this.#agent) this.#instance.exports.agent_end_wait(this.#agent);
         }
     }
 
@@ -258,6 +317,10 @@ export class Agent {
             const [place] = frame.length > largest ? instance.lay([frame.length]) : [address];
             instance.view(Uint8Array, place, frame.length).set(frame);
             status = instance.exports.agent_read(this.#agent, place, frame.length);
+            if (status !== 0 && this.#link(peer.id)?.isRefused) {
+                this.#warn(`agent ${peer.id} was rejected: it ${UNRELATED}`);
+                return;
+            }
             if (status === 0) peer.silence = 0;
         }
         if (status !== 0) peer.refusal = `was rejected: ${instance.failure(status).message}`;
@@ -268,14 +331,13 @@ export class Agent {
         for (const patientUntil = this.isJoining ? now() + this.#patience : Infinity; ;) {
             if (!this.#agent) throw new Error('the agent is closed');
             const missing = this.#peers.filter(({ id }) => id === undefined);
-            if (!hasAnnounced && missing.every(({ silence }) => silence >= this.#patience)) {
+            if (!hasAnnounced && !this.#expectsSomeone()) {
                 this.#instance.exports.agent_settle(this.#agent, tolerance);
                 hasAnnounced = true;
             }
             this.#stepping(0);
             const { isSettled, isJoining, hasUnevenFinish } = this.#status(), links = this.#links();
-            const refused = this.#peers.find(({ refusal, dialer }) => refusal || dialer.rejection);
-            if (refused) throw new Error(`agent ${this.id}: ${refused.dialer.rejection || `${refused.dialer.address} ${refused.refusal}`}`);
+            this.#checkAdmitted(true);
             farewell = isSettled ? Math.min(farewell, now() + FAREWELL) : Infinity;
             if (isSettled && (now() > farewell || links.every((link) => link.isSettled))) {
                 for (const { dialer } of missing) this.#warn(`has settled without ${dialer.address}, whose model may differ`);
@@ -286,10 +348,7 @@ export class Agent {
                 throw new Error(`agent ${this.id} joins, and no neighbor has a model to begin with`);
             }
             if (now() > deadline) throw new Error(`agent ${this.id} has not settled within the timeout`);
-            await new Promise((resolve) => {
-                const timer = setTimeout(resolve, 50);
-                this.#wake = () => resolve(clearTimeout(timer));
-            });
+            await this.#pause(50);
         }
     }
 }

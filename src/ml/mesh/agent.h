@@ -15,7 +15,7 @@
 #define ST_AGENT_UNIT 0x1p-32
 
 /* An agent is settled if all agents within ST_SETTLED hops have converged. */
-enum { ST_SETTLED = 32, ST_FORMER_LIVES = 4, ST_LOAD_REPORTS = 32 };
+enum { ST_SETTLED = 32, ST_FORMER_LIVES = 4 };
 
 /* A sparse vector of values and indices. It is dense if count equals the agent's element count. */
 typedef struct st_some_numbers {
@@ -31,6 +31,8 @@ typedef struct st_agent_array {
     uint8_t is_double, is_statistic;
     uint8_t is_frozen, is_wanted; /* it is not shared so far; a neighbor needs it to be */
     uint8_t is_loaded;            /* its totals are in use */
+    uint8_t has_origin;
+    st_sketch origin; /* of its initial values, or those of the model that the agent has adopted */
 } st_agent_array;
 
 /* A neighbor's arrays, matched with this agent's. */
@@ -39,6 +41,7 @@ typedef struct st_manifest {
     size_t count;        /* of the neighbor's arrays */
     uint32_t *own_index; /* by the neighbor's index; array_count for an empty array that has no match */
     uint8_t *traits;     /* of the neighbor's array, by this agent's index */
+    st_sketch *origins;  /* likewise */
 } st_manifest;
 
 typedef struct st_piece {
@@ -58,31 +61,33 @@ typedef struct st_round {
     double residual; /* the largest so far */
 } st_round;
 
-typedef struct st_load_report {
-    uint64_t owner, stamp;
-    double load, expires;
-} st_load_report;
+/* An agent's own progress (waiting.c). */
+typedef struct st_own_progress {
+    double base, updates; /* the progress that it last took over, and its updates since */
+    double step;          /* the advance by its last training step */
+    st_last_training last;
+    int is_following, is_waiting;
+    int expects;        /* see st_agent_expect */
+    double waits_since; /* on the agent's clock */
+} st_own_progress;
 
-/* When an agent was last seen to train, in ticks (pace.c). */
-typedef struct st_activity {
-    double last;     /* 0: never */
-    double interval; /* the usual number of ticks between two signs of its training; 0: unknown */
-    double gaps;     /* the exponentially weighted count of the gaps whose mean that is */
-} st_activity;
-
-typedef struct st_pace {
-    double now, updated_at;  /* seconds, on the caller's clock */
-    double seconds, updates; /* exponentially weighted sums */
-    st_load_report own, reports[ST_LOAD_REPORTS];
-    double ticks;
-    st_activity activity;
-} st_pace;
+/* What an agent knows of a neighbor's progress. It does not wait for one that it has given up, until that advances again. */
+typedef struct st_link_progress {
+    enum { ST_UNTRACKED, ST_TRACKED, ST_GIVEN_UP } state;
+    double reported, step; /* as in st_message_extension */
+    double stride, excused;
+    double advanced_at; /* on the agent's clock */
+} st_link_progress;
 
 /* Where a model comes from (lineage.c). */
 typedef struct st_lineage {
-    uint32_t id; /* 0: unknown, because the model is that of an agent without lineages */
-    double born; /* on this agent's clock */
+    uint32_t id;    /* 0: unknown, because the model is that of an agent with version 1 */
+    double born;    /* on this agent's clock */
+    double updates; /* the most that any one agent has made to it */
 } st_lineage;
+
+/* Why an agent adopts a neighbor's model, unless it was created to join. */
+typedef enum st_adoption { ST_NO_ADOPTION, ST_AFTER_RESTART, ST_AS_NEWCOMER } st_adoption;
 
 typedef struct st_link {
     uint64_t id;
@@ -101,21 +106,22 @@ typedef struct st_link {
     st_some_numbers said; /* the last response or sparse request, kept for resending */
     size_t room;          /* capacity of `said` */
 
-    /* Version 2. */
+    /* Version 3. */
     int is_extended;   /* both sides know it */
     int is_sparse;     /* either side sends sparse messages, so whole vectors are exchanged instead of pieces */
     int has_met;       /* the peer has written to this life of the agent, and not only to an earlier one */
+    int has_averaged;  /* with this life of the peer; outlasts a dropped link */
     int is_returning;  /* the peer had another life before, and this one has not been averaged with */
     int owes_manifest; /* responder */
     uint32_t other_traits, other_revision, other_seen;
     st_manifest manifest;
     st_round round;
-    uint64_t heard;                   /* messages received */
-    double other_pace, heard_at, gap; /* gap: the seconds between recent messages */
-    st_activity activity;             /* outlasts a dropped link and a restart of the peer */
+    st_link_progress progress;
+    st_last_training last_training; /* outlasts a dropped link and a restart of the peer */
     st_lineage other_lineage;
     int has_declined, other_has_declined; /* to adopt the model of the opposite side */
-    int is_source;                        /* the agent has accepted this neighbor's offer */
+    st_adoption adoption;                 /* of this neighbor's model, while that is being copied */
+    int is_refused, is_newcomer;          /* the two models are unrelated; this agent is the one that has to go */
     int is_waiting, waits;                /* the latest offer was left open; in how many round trips it was */
 } st_link;
 
@@ -144,12 +150,15 @@ struct st_agent {
     st_agent_array *arrays;
     size_t array_count, wanted; /* wanted: the nonempty arrays that are */
     uint32_t revision;
-    int has_names, has_stepped, is_in_step, has_trained;
+    int has_names, has_stepped, is_in_step;
+    int has_changed, has_trained; /* its own arrays have changed; its model has, perhaps by a neighbor's training */
+    int is_running;               /* its first wait is over, or it has exchanged values without one */
     int may_adopt, is_rejoining, has_rejoined;
     int was_restarted;  /* as far as its neighbors can tell */
     int ignored_rounds; /* copies from other neighbors since the latest piece that it accepted */
     st_lineage lineage;
-    st_pace pace;
+    double now; /* seconds, on the caller's clock */
+    st_own_progress progress;
 };
 
 /* The totals of an array from element `first` on, within the agent's values or a link's flow. */
@@ -182,20 +191,35 @@ void st_agent_want(st_agent *agent, st_agent_array *array);
 /* Asks for all nonempty frozen arrays, which a whole vector includes. */
 void st_agent_want_all(st_agent *agent);
 
-/* ---- pace.c ---- */
+/* ---- waiting.c ---- */
 
-/* Records optimizer updates at the time agent->pace.now. */
-void st_pace_record(st_agent *agent, double updates);
+double st_waiting_progress(const st_agent *agent);
 
-/* Return the updates per second (0 if unknown or paused), and the factor for local changes. */
-double st_pace_of(const st_agent *agent);
-double st_pace_scale(const st_agent *agent);
+/* Raises the agent's progress to this one. */
+void st_waiting_take_over(st_agent *agent, double progress);
+
+/* Begins a step at agent->now. With updates, it is a training step. Without, it continues the wait if there is one. */
+void st_waiting_begin_step(st_agent *agent, double updates);
+
+/* Follows the neighbors, or ends the wait, as far as the links now allow. */
+void st_waiting_review(st_agent *agent);
+
+void st_waiting_write(const st_agent *agent, st_message_extension *extension);
+void st_waiting_read(st_agent *agent, st_link *link, const st_message_extension *extension);
 
 /* Whether this agent or a neighbor has stopped training while another went on. */
-int st_pace_has_uneven_finish(const st_agent *agent);
+int st_waiting_has_uneven_finish(const st_agent *agent);
 
-void st_pace_write(const st_agent *agent, st_message_extension *extension);
-void st_pace_read(st_agent *agent, st_link *link, const st_message_extension *extension);
+/* ---- origin.c ---- */
+
+/* Sketches an array's initial values. */
+void st_origin_record(st_agent_array *array, const void *data);
+
+/* Whether the agent's initial values differ by more than 1% from those in a link's manifest. */
+int st_origin_differs(const st_agent *agent, const st_link *link);
+
+/* Takes the origin of a model that the agent has adopted. */
+void st_origin_adopt(st_agent *agent, const st_link *source);
 
 /* ---- peers.c ---- */
 
@@ -236,15 +260,18 @@ int st_agent_has_vector_link(const st_agent *agent);
 /* Whether neither side will adopt the other's model over a link, so that they may average. */
 static inline int st_link_averages(const st_link *link) { return link->has_declined && link->other_has_declined; }
 
-/* Starts a new lineage at the time agent->pace.now. */
+/* Starts a new lineage at the time agent->now. */
 void st_lineage_begin(st_agent *agent);
 
 /* Records that the agent's values have been averaged with a neighbor's. */
 void st_lineage_merge(st_agent *agent, st_link *link);
 
-/* Write and read the lineage and the offer. Reading may make the agent join. */
+/* Write and read the lineage and the offer. Reading may make the agent join, or refuse the link. */
 void st_lineage_write(const st_agent *agent, st_link *link, st_message_extension *extension);
 void st_lineage_read(st_agent *agent, st_link *link, const st_message_extension *extension);
+
+/* Whether the agent is the newcomer on a refused link, and no other link can still bring it a model. */
+int st_lineage_is_rejected(const st_agent *agent);
 
 /* Whether the agent is joining and accepts this neighbor's values. Call st_agent_finish_joining once it has them all. */
 int st_agent_copies_from(const st_agent *agent, const st_link *link);
@@ -257,6 +284,10 @@ int st_lineage_accepts_piece(st_agent *agent, st_link *link);
 void st_lineage_drop_source(st_agent *agent, st_link *link);
 
 /* ---- manifest.c ---- */
+
+static inline int st_link_has_current_manifest(const st_link *link) {
+    return link->manifest.revision != 0 && link->manifest.revision == link->other_revision;
+}
 
 /* Whether both sides have each other's current manifest, and this agent wants no array. */
 int st_link_is_agreed(const st_agent *agent, const st_link *link);

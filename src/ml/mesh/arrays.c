@@ -12,6 +12,8 @@
 #include "base/struct_size.h"
 #include "mesh/agent.h"
 
+#define DEFAULT_PATIENCE 60.0 /* seconds */
+
 /* ---- local changes ---- */
 
 static double change_at(const st_agent *agent, const st_agent_array *array, const void *data, size_t i, double *before) {
@@ -44,14 +46,37 @@ static st_status check_array(const st_agent *agent, size_t index, const void *da
     return ST_OK;
 }
 
+static int has_changes(const st_agent *agent, const st_agent_array *array, const void *data) {
+    if (!array->is_loaded) return 0;
+    if (has_kernels(agent, array)) return agent->kernels->differs(array->count, agent->values + array->first, data);
+    for (size_t i = 0; i < array->count; i++) {
+        double before;
+        if (fabs(change_at(agent, array, data, i, &before)) > ST_AGENT_UNIT / 2) return 1;
+    }
+    return 0;
+}
+
+/* Checks a step that has updates. */
+static st_status check_training(const st_agent *agent, void *const *data) {
+    if (agent->progress.is_waiting)
+        return st_fail(ST_E_STATE, "the agent has not waited for its neighbors; take steps with 0 updates while must_wait of st_agent_info "
+                                   "is set, or set sharing.never_waits");
+    if (agent->sharing.share > 0 || agent->sharing.never_waits) return ST_OK;
+    for (size_t i = 0; i < agent->array_count; i++)
+        if (has_changes(agent, &agent->arrays[i], data[i]))
+            return st_fail(ST_E_ARGUMENT,
+                           "sharing.share: is 0, but the agent trains; give the updates of one epoch, or set sharing.never_waits");
+    return ST_OK;
+}
+
 /* Returns whether a total changed. */
-static int collect_array(st_agent *agent, const st_agent_array *array, const void *data, double scale) {
+static int collect_array(st_agent *agent, const st_agent_array *array, const void *data) {
     const st_totals totals = st_array_totals(agent->values, array, 0);
-    if (has_kernels(agent, array)) return agent->kernels->collect(array->count, totals.low, data, scale);
+    if (has_kernels(agent, array)) return agent->kernels->collect(array->count, totals.low, data);
     int has_changed = 0;
     for (size_t i = 0; i < array->count; i++) {
         double before;
-        const double change = scale * change_at(agent, array, data, i, &before);
+        const double change = change_at(agent, array, data, i, &before);
         has_changed |= fabs(change) > ST_AGENT_UNIT / 2;
         st_total_add(totals, i, change);
     }
@@ -59,7 +84,7 @@ static int collect_array(st_agent *agent, const st_agent_array *array, const voi
 }
 
 static void load_array(st_agent *agent, st_agent_array *array, const void *data) {
-    collect_array(agent, array, data, 1);
+    collect_array(agent, array, data);
     agent->wanted -= array->is_wanted;
     array->is_loaded = 1;
     array->is_frozen = array->is_wanted = 0;
@@ -83,15 +108,16 @@ st_status st_agent_begin_step(st_agent *agent, void *const *data, int64_t update
         const st_status status = check_array(agent, i, data[i]);
         if (status != ST_OK) return status;
     }
-    agent->pace.now = now;
+    const st_status status = updates > 0 ? check_training(agent, data) : ST_OK;
+    if (status != ST_OK) return status;
+    agent->now = now;
     if (!agent->has_stepped) st_lineage_begin(agent);
-    const double scale = st_pace_scale(agent);
     int has_changed = 0;
     for (size_t i = 0; i < agent->array_count; i++) {
         st_agent_array *array = &agent->arrays[i];
         if (data[i] == NULL || array->count == 0) continue;
         if (array->is_loaded) {
-            has_changed |= collect_array(agent, array, data[i], array->is_statistic ? 1 : scale);
+            has_changed |= collect_array(agent, array, data[i]);
         } else {
             load_array(agent, array, data[i]);
             agent->revision++;
@@ -99,8 +125,12 @@ st_status st_agent_begin_step(st_agent *agent, void *const *data, int64_t update
             st_agent_forget_residuals(agent);
         }
     }
-    if (has_changed && updates > 0) st_pace_record(agent, (double)updates);
+    agent->has_changed |= has_changed;
     agent->has_trained |= has_changed;
+    /* An agent that has never changed its arrays only relays, whatever updates it states. */
+    const double own_updates = agent->has_changed ? (double)updates : 0;
+    if (has_changed) agent->lineage.updates += own_updates;
+    st_waiting_begin_step(agent, own_updates);
     agent->has_stepped = agent->is_in_step = 1;
     return ST_OK;
 }
@@ -199,7 +229,9 @@ static st_status read_sharing(const st_sharing_options *given, st_sharing_option
         return st_fail(ST_E_ARGUMENT, "sharing.share: %g; it must be 0, or from 1e-30 to 1e30", sharing->share);
     if (sharing->piece < 0 || sharing->piece > ST_AGENT_PIECE)
         return st_fail(ST_E_ARGUMENT, "sharing.piece: %d; it must be from 0 to %d", sharing->piece, ST_AGENT_PIECE);
+    if (!(sharing->patience >= 0)) return st_fail(ST_E_ARGUMENT, "sharing.patience: %g; it must be at least 0", sharing->patience);
     if (sharing->piece == 0) sharing->piece = ST_AGENT_PIECE;
+    if (sharing->patience == 0) sharing->patience = DEFAULT_PATIENCE;
     return ST_OK;
 }
 
@@ -207,6 +239,8 @@ static st_status open_arrays(st_agent *agent, size_t count, const st_shared_arra
     agent->kernels = st_fixed_kernels_for(agent->resources->isa);
     agent->revision = 1;
     agent->may_adopt = agent->sharing.rejoins || agent->options.joins;
+    if (agent->may_adopt && agent->sharing.always_averages)
+        return st_fail(ST_E_ARGUMENT, "sharing.always_averages: excludes options.joins and sharing.rejoins; set only one");
     st_status status = describe_arrays(agent, count, arrays);
     for (size_t i = 0; i < count && status == ST_OK && agent->options.topos != NULL; i++)
         status = st_topos_guard_volume(agent->options.topos, arrays[i].name, arrays[i].count);
@@ -214,6 +248,7 @@ static st_status open_arrays(st_agent *agent, size_t count, const st_shared_arra
         if (agent->arrays[i].is_frozen) continue;
         status = check_array(agent, i, data[i]);
         if (status == ST_OK) load_array(agent, &agent->arrays[i], data[i]);
+        if (status == ST_OK && !agent->arrays[i].is_statistic) st_origin_record(&agent->arrays[i], data[i]);
     }
     return status;
 }

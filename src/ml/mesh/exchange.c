@@ -31,9 +31,11 @@ static int has_large_statistic(const st_agent *agent) {
     return any != 0;
 }
 
+static int newest_version(const st_agent *agent) { return agent->arrays != NULL ? ST_EXTENDED_VERSION : 1; }
+
 int64_t st_agent_message_size(const st_agent *agent) {
     if (agent == NULL) return 0;
-    const size_t headers = st_header_bytes(agent->arrays != NULL ? 2 : 1) + agent->array_count * sizeof(st_manifest_entry);
+    const size_t headers = st_header_bytes(newest_version(agent)) + agent->array_count * sizeof(st_manifest_entry);
     return (int64_t)(headers + st_vector_bytes(agent->count, agent->count));
 }
 
@@ -41,7 +43,7 @@ int64_t st_agent_message_size(const st_agent *agent) {
 
 /* Whether the requester may begin: to copy values if one side is joining, or else to average them. */
 static int may_request(const st_agent *agent, const st_link *link) {
-    return st_link_is_agreed(agent, link) && (agent->options.joins || link->other_joins || st_link_averages(link));
+    return st_link_is_agreed(agent, link) && !link->is_refused && (agent->options.joins || link->other_joins || st_link_averages(link));
 }
 
 /* Returns the kind of the next message, or -1 if there is none. */
@@ -106,10 +108,10 @@ static st_status write_payload(st_agent *agent, st_link *link, st_message *messa
 static st_message_header header_for(const st_agent *agent, const st_link *link, int kind) {
     return (st_message_header){
         .magic = {'S', 'T', 'g', 'm'},
-        .version = link->is_extended ? 2 : 1,
+        .version = link->is_extended ? ST_EXTENDED_VERSION : 1,
         .kind = (uint8_t)kind,
         .flags = (uint8_t)((link->asks ? ST_ASKS : 0) | (agent->options.joins ? ST_JOINS : 0) | (link->took_back ? ST_TOOK_BACK : 0) |
-                           (agent->part < agent->count ? ST_SENDS_PARTS : 0) | (agent->arrays != NULL ? ST_KNOWS_VERSION_2 : 0)),
+                           (agent->part < agent->count ? ST_SENDS_PARTS : 0) | (agent->arrays != NULL ? ST_KNOWS_VERSION_3 : 0)),
         .calm = (uint8_t)st_agent_calm(agent),
         .from = agent->options.id,
         .to = link->id,
@@ -128,10 +130,10 @@ static st_message_extension extension_for(const st_agent *agent, st_link *link) 
         .revision = agent->revision,
         .seen = link->manifest.revision,
         .traits = (uint16_t)((agent->has_names ? ST_HAS_NAMES : 0U) | (st_agent_keeps_flow(agent) ? ST_KEEPS_FLOW : 0U) |
-                             (agent->has_trained ? ST_HAS_TRAINED : 0U) | (agent->sharing.share > 0 ? ST_HAS_SHARE : 0U)),
+                             (agent->has_trained ? ST_HAS_TRAINED : 0U)),
     };
     st_lineage_write(agent, link, &extension);
-    st_pace_write(agent, &extension);
+    st_waiting_write(agent, &extension);
     return extension;
 }
 
@@ -176,6 +178,8 @@ st_status st_agent_write(st_agent *agent, uint64_t neighbour, void *message, int
 
 static st_status check_for(const st_agent *agent, const st_message_header *header) {
     const unsigned long long from = header->from;
+    if (header->flags & ST_KNOWS_VERSION_2 && agent->arrays != NULL)
+        return st_fail(ST_E_FORMAT, "agent %llu runs an earlier release of SpiralTorch; run the same release on both", from);
     if (header->run != agent->options.run)
         return st_fail(ST_E_FORMAT, "agent %llu is of run %llu, and this one of %llu", from, (unsigned long long)header->run,
                        (unsigned long long)agent->options.run);
@@ -185,7 +189,7 @@ static st_status check_for(const st_agent *agent, const st_message_header *heade
     if (header->numbers != agent->count)
         return st_fail(ST_E_FORMAT, "agent %llu has %llu numbers, and this one %zu; give all the same model", from,
                        (unsigned long long)header->numbers, agent->count);
-    if ((header->flags & (ST_KNOWS_VERSION_2 | ST_SENDS_PARTS)) != ST_KNOWS_VERSION_2 && has_large_statistic(agent))
+    if ((header->flags & (ST_KNOWS_VERSION_3 | ST_SENDS_PARTS)) != ST_KNOWS_VERSION_3 && has_large_statistic(agent))
         return st_fail(ST_E_FORMAT, "agent %llu uses protocol version 1 or sparse messages, which cannot hold a statistic above 2^28",
                        from);
     const int is_whole = header->count == header->numbers || header->flags & ST_SENDS_PARTS;
@@ -225,6 +229,7 @@ static int meet(st_agent *agent, st_link *link, const st_message_header *header)
         memmove(link->former + 1, link->former, sizeof link->former - sizeof *link->former);
         link->former[0] = link->other.life;
         link->is_returning |= link->has_met;
+        link->has_averaged = 0;
         st_link_restart(agent, link);
     }
     link->other = name;
@@ -275,17 +280,28 @@ static void hear_extension(st_agent *agent, st_link *link, const st_message_exte
     link->other_traits = extension->traits;
     if (extension->revision > link->other_revision) link->other_revision = extension->revision;
     if (extension->seen > link->other_seen) link->other_seen = extension->seen;
-    st_pace_read(agent, link, extension);
     st_lineage_read(agent, link, extension);
+    st_waiting_read(agent, link, extension);
+}
+
+/* The MANIFESTs go on, so that the other side learns of the refusal. Only the first message is an error, and is answered at once. */
+static st_status hear_refused(st_link *link, int is_first) {
+    link->owes_manifest = !link->asks;
+    if (!is_first) return ST_OK;
+    link->awaits = 0;
+    return st_fail(ST_E_FORMAT,
+                   "agent %llu started from other values than this one, and one of them has trained; initialize all with the same seed, or "
+                   "set options.joins or sharing.always_averages",
+                   (unsigned long long)link->id);
 }
 
 static st_status hear_extended(st_agent *agent, st_link *link, const st_message *message, st_manifest *manifest) {
-    const int kind = message->header.kind, is_ours = message->header.version == 2 && is_same(message->header.addressee, link->own);
+    const int kind = message->header.kind, was_refused = link->is_refused;
+    const int is_ours = message->header.version == ST_EXTENDED_VERSION && is_same(message->header.addressee, link->own);
+    if (is_ours && kind == ST_MANIFEST) st_manifest_accept(agent, link, message, manifest);
     if (is_ours) hear_extension(agent, link, &message->extension);
-    if (is_ours && kind == ST_MANIFEST) {
-        st_manifest_accept(agent, link, message, manifest);
-        if (link->asks && !(agent->options.joins && link->other_joins)) st_round_resend(link);
-    }
+    if (link->is_refused) return hear_refused(link, !was_refused);
+    if (is_ours && kind == ST_MANIFEST && link->asks && !(agent->options.joins && link->other_joins)) st_round_resend(link);
     const int is_agreed = is_ours && st_link_is_agreed(agent, link);
     if (!link->asks && (!is_agreed || kind == ST_MANIFEST)) link->owes_manifest = 1;
     if (!is_ours || kind == ST_MANIFEST || !(is_agreed || link->asks)) return ST_OK;
@@ -298,14 +314,14 @@ static st_status hear(st_agent *agent, st_link *link, const st_message *message,
     const st_message_header *header = &message->header;
     const int is_new = !is_same(header->sender, link->other), other_asks = header->flags & ST_ASKS;
     if (!meet(agent, link, header)) return ST_OK;
-    link->has_met |= !is_for_earlier_life(agent, header);
+    link->has_met |= !link->is_refused && !is_for_earlier_life(agent, header);
     const int yields = link->asks && other_asks && link->exchanges == 0 && link->id < agent->options.id;
     if (yields) {
         link->asks = 0;
         st_link_clear(agent, link, 0);
     }
     if (is_new || yields) {
-        link->is_extended = agent->arrays != NULL && (header->flags & ST_KNOWS_VERSION_2) != 0;
+        link->is_extended = agent->arrays != NULL && (header->flags & ST_KNOWS_VERSION_3) != 0;
         link->is_sparse = agent->part < agent->count || (header->flags & ST_SENDS_PARTS) != 0;
         if (st_link_sends_vectors(link)) st_agent_want_all(agent);
     }
@@ -323,7 +339,7 @@ st_status st_agent_read(st_agent *agent, const void *message, int64_t size) {
     if (agent == NULL) return st_fail(ST_E_ARGUMENT, "agent is NULL");
     if (agent->arrays != NULL && !agent->is_in_step) return st_fail(ST_E_STATE, "call st_agent_begin_step before reading messages");
     if (agent->count == 0) return ST_OK;
-    st_status status = st_message_parse(message, size, agent->arrays != NULL ? 2 : 1, &parsed);
+    st_status status = st_message_parse(message, size, newest_version(agent), &parsed);
     if (status == ST_OK) status = check_for(agent, &parsed.header);
     if (status == ST_OK && parsed.header.kind == ST_MANIFEST) status = st_manifest_parse(agent, &parsed, &manifest);
     st_link *link = status == ST_OK ? st_link_find(agent, parsed.header.from) : NULL;
@@ -331,6 +347,7 @@ st_status st_agent_read(st_agent *agent, const void *message, int64_t size) {
     if (status == ST_OK && link != NULL) status = hear(agent, link, &parsed, &manifest);
     st_manifest_free(agent, &manifest);
     agent->refused += status == ST_E_FORMAT;
+    st_waiting_review(agent);
     agent->is_settled = st_agent_calm(agent) == ST_SETTLED;
     return status;
 }

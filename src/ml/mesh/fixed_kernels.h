@@ -11,8 +11,10 @@
 typedef struct st_fixed_kernels {
     /* Returns the largest magnitude, or infinity if there is a NaN. */
     float (*largest)(size_t count, const float *numbers);
-    /* Adds scale * (number - the total as a float) to each total. Returns whether any total changed. */
-    int (*collect)(size_t count, uint64_t *totals, const float *numbers, double scale);
+    /* Adds (number - the total as a float) to each total. Returns whether any total changed. */
+    int (*collect)(size_t count, uint64_t *totals, const float *numbers);
+    /* Returns what `collect` would, and changes nothing. */
+    int (*differs)(size_t count, const uint64_t *totals, const float *numbers);
     /* Rounds totals to floats. */
     void (*narrow)(size_t count, const uint64_t *totals, char *numbers);
     /* Moves each total by `fraction` of its distance to `theirs`, rounded to a float. Stores the moves; returns the largest distance. */

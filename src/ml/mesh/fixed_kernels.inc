@@ -31,10 +31,18 @@ static float largest(size_t count, const float *numbers) {
     return magnitude_of(most);
 }
 
-static int collect(size_t count, uint64_t *restrict totals, const float *restrict numbers, double scale) {
+static inline uint64_t change_of(uint64_t total, float number) { return st_to_fixed((double)number - (double)(float)st_from_fixed(total)); }
+
+static int differs(size_t count, const uint64_t *restrict totals, const float *restrict numbers) {
+    uint64_t any = 0;
+    for (size_t i = 0; i < count; i++) any |= change_of(totals[i], numbers[i]);
+    return any != 0;
+}
+
+static int collect(size_t count, uint64_t *restrict totals, const float *restrict numbers) {
     uint64_t any = 0;
     for (size_t i = 0; i < count; i++) {
-        const uint64_t change = st_to_fixed(scale * ((double)numbers[i] - (double)(float)st_from_fixed(totals[i])));
+        const uint64_t change = change_of(totals[i], numbers[i]);
         totals[i] += change;
         any |= change;
     }
@@ -61,4 +69,5 @@ static void move_back(size_t count, uint64_t *restrict totals, const char *restr
     for (size_t i = 0; i < count; i++) totals[i] -= st_to_fixed((double)load(moves, i));
 }
 
-const st_fixed_kernels KERNELS = {.largest = largest, .collect = collect, .narrow = narrow, .move = move, .move_back = move_back};
+const st_fixed_kernels KERNELS = {
+    .largest = largest, .collect = collect, .differs = differs, .narrow = narrow, .move = move, .move_back = move_back};

@@ -2,17 +2,17 @@
 /*
  * manifest.c - two agents match their arrays, and compare the frozen ones.
  *
- * A manifest lists an agent's arrays. Its revision grows whenever a frozen array starts being shared. Each message names the sender's
- * revision and the latest one it has seen of the recipient; values are exchanged only while both are up to date. An array that one side
- * shares, or whose checksums differ, is wanted on the other side too, so the decision spreads through the mesh.
+ * A manifest lists an agent's arrays. Its revision grows whenever a frozen array starts being shared, or the agent adopts a model
+ * and its origin. Each message names the sender's revision and the latest one it has seen of the recipient; values are exchanged only while
+ * both are up to date. An array that one side shares, or whose checksums differ, is wanted on the other side too, so the decision spreads
+ * through the mesh.
  */
 #include "base/fail.h"
 #include "base/memory.h"
 #include "mesh/agent.h"
 
 int st_link_is_agreed(const st_agent *agent, const st_link *link) {
-    return link->manifest.revision != 0 && link->manifest.revision == link->other_revision && link->other_seen == agent->revision &&
-           agent->wanted == 0;
+    return st_link_has_current_manifest(link) && link->other_seen == agent->revision && agent->wanted == 0;
 }
 
 size_t st_manifest_write(const st_agent *agent, char *payload) {
@@ -22,7 +22,8 @@ size_t st_manifest_write(const st_agent *agent, char *payload) {
                                          .checksum = array->checksum,
                                          .count = (uint32_t)array->count,
                                          .traits = (array->is_double ? ST_IS_DOUBLE : 0U) | (array->is_statistic ? ST_IS_STATISTIC : 0U) |
-                                                   (array->is_frozen ? ST_IS_FROZEN : 0U)};
+                                                   (array->is_frozen ? ST_IS_FROZEN : 0U) | (array->has_origin ? ST_HAS_ORIGIN : 0U),
+                                         .origin = array->origin};
         memcpy(payload + i * sizeof entry, &entry, sizeof entry);
     }
     return agent->array_count * sizeof(st_manifest_entry);
@@ -31,6 +32,7 @@ size_t st_manifest_write(const st_agent *agent, char *payload) {
 void st_manifest_free(const st_agent *agent, st_manifest *manifest) {
     st_release(&agent->resources->host, manifest->own_index, manifest->count * sizeof *manifest->own_index);
     st_release(&agent->resources->host, manifest->traits, agent->array_count);
+    st_release(&agent->resources->host, manifest->origins, agent->array_count * sizeof *manifest->origins);
     *manifest = (st_manifest){.revision = 0};
 }
 
@@ -63,6 +65,7 @@ static st_status match(const st_agent *agent, const st_message *message, st_mani
             return st_fail(ST_E_FORMAT, "array %zu of agent %llu, with %u elements, matches none here by %s; give all the same model", i,
                            (unsigned long long)message->header.from, entry.count, by_name ? "name and size" : "position and size");
         manifest->traits[own] = (uint8_t)(entry.traits | ST_IS_MATCHED);
+        manifest->origins[own] = entry.origin;
         elements += entry.count;
     }
     if (elements == agent->count) return ST_OK;
@@ -74,7 +77,8 @@ st_status st_manifest_parse(const st_agent *agent, const st_message *message, st
     *manifest = (st_manifest){.revision = message->extension.revision, .count = message->extension.entries};
     manifest->own_index = st_allocate(host, manifest->count * sizeof *manifest->own_index);
     manifest->traits = st_allocate_zeroed(host, agent->array_count);
-    const st_status status = manifest->own_index != NULL && manifest->traits != NULL
+    manifest->origins = st_allocate(host, agent->array_count * sizeof *manifest->origins);
+    const st_status status = manifest->own_index != NULL && manifest->traits != NULL && manifest->origins != NULL
                                  ? match(agent, message, manifest)
                                  : st_fail(ST_E_MEMORY, "no memory for the arrays of agent %llu", (unsigned long long)message->header.from);
     if (status != ST_OK) st_manifest_free(agent, manifest);

@@ -9,7 +9,7 @@
 
 _Static_assert(sizeof(st_message_header) == 104 && __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "headers are copied as they lie");
 
-_Static_assert(sizeof(st_message_extension) == 72 && sizeof(st_manifest_entry) == 24 && sizeof(st_run) == 16, "no padding");
+_Static_assert(sizeof(st_message_extension) == 72 && sizeof(st_manifest_entry) == 56 && sizeof(st_run) == 16, "no padding");
 
 /* Returns the size that the payload must have, or UINT64_MAX if no size is valid. */
 static uint64_t expected_size(const st_message *message) {
@@ -45,8 +45,9 @@ static int is_amount(double number) { return number >= 0 && isfinite(number); }
 static int has_valid_extension(const st_message *message) {
     const st_message_header *header = &message->header;
     const st_message_extension *extension = &message->extension;
-    if (extension->revision == 0 || !(header->flags & ST_KNOWS_VERSION_2) || !is_amount(extension->pace) || !is_amount(extension->load) ||
-        !is_amount(extension->load_seconds) || extension->entries > ST_MOST_ARRAYS)
+    if (extension->revision == 0 || !(header->flags & ST_KNOWS_VERSION_3) || extension->entries > ST_MOST_ARRAYS) return 0;
+    if (!is_amount(extension->updates) || !is_amount(extension->progress) || !is_amount(extension->step) ||
+        !is_amount(extension->last.trained) || !is_amount(extension->last.foremost))
         return 0;
     if (header->kind <= ST_ANSWER) return 1;
     if (header->count != 0 || header->kind > ST_PIECE_RESPONSE) return 0;
@@ -63,7 +64,7 @@ st_status st_message_parse(const void *bytes, int64_t size, int newest, st_messa
     if (bytes == NULL || size < (int64_t)offsetof(st_message_header, to) || memcmp(header->magic, "STgm", sizeof header->magic) != 0)
         return st_fail(ST_E_FORMAT, "%lld bytes are not a valid agent message", (long long)size);
     const unsigned long long from = header->from;
-    if (header->version < 1 || header->version > newest)
+    if (header->version != 1 && header->version != newest)
         return st_fail(ST_E_FORMAT, "agent %llu uses protocol version %d, and this one %d; run the same release on both", from,
                        header->version, newest);
     const size_t start = st_header_bytes(header->version);
@@ -83,7 +84,7 @@ st_status st_message_parse(const void *bytes, int64_t size, int newest, st_messa
 
 st_status st_agent_sender(const void *message, int64_t size, uint64_t *id, uint64_t *life) {
     st_message parsed;
-    const st_status status = st_message_parse(message, size, 2, &parsed);
+    const st_status status = st_message_parse(message, size, ST_EXTENDED_VERSION, &parsed);
     if (status == ST_OK && id != NULL) *id = parsed.header.from;
     if (status == ST_OK && life != NULL) *life = parsed.header.sender.life;
     return status;

@@ -11,7 +11,7 @@
  *     ANSWER           the update that the responder applied
  *
  * Every link begins with a HELLO of version 1, because agents that know only that version reject any other. If both sides set
- * ST_KNOWS_VERSION_2, later messages have an extension after the header. Sparse links keep the kinds above. These are new, with count 0:
+ * ST_KNOWS_VERSION_3, later messages have an extension after the header. Sparse links keep the kinds above. These are new, with count 0:
  *
  *     MANIFEST         `entries` of st_manifest_entry: the sender's arrays
  *     PIECE_REQUEST    `entries` of st_run, then the values of each run (none with ST_FETCH)
@@ -28,8 +28,17 @@
 
 enum { ST_HELLO, ST_START, ST_QUESTION, ST_ANSWER, ST_MANIFEST, ST_PIECE_REQUEST, ST_PIECE_RESPONSE };
 
-/* Flags about the sender: it is the requester; it has no value yet; it undid the previous link's flow; it sends sparse messages. */
-enum { ST_ASKS = 1, ST_JOINS = 2, ST_TOOK_BACK = 4, ST_SENDS_PARTS = 8, ST_KNOWS_VERSION_2 = 16 };
+enum { ST_EXTENDED_VERSION = 3 };
+
+/* Flags about the sender. */
+enum {
+    ST_ASKS = 1,      /* it is the requester */
+    ST_JOINS = 2,     /* it has no value yet */
+    ST_TOOK_BACK = 4, /* it undid the previous link's flow */
+    ST_SENDS_PARTS = 8,
+    ST_KNOWS_VERSION_2 = 16, /* it would train without reporting progress, and is rejected */
+    ST_KNOWS_VERSION_3 = 32
+};
 
 /* One side's name for a link: the agent's incarnation, and a link counter that starts at 1. */
 typedef struct st_link_name {
@@ -53,34 +62,48 @@ enum {
     ST_HAS_NAMES = 1,
     ST_KEEPS_FLOW = 2,
     ST_HAS_TRAINED = 4,
-    ST_HAS_SHARE = 8,
-    ST_OFFERS_MODEL = 16, /* it knew the recipient's id with another life, and has a trained model for it to adopt */
-    ST_HAS_LINEAGE = 32,  /* it knows the traits below, `age` and `lineage`. Release 0.3.0 sends zeros in them, and ignores them */
+    ST_SAW_RESTART = 8,   /* it knew the recipient's id with another life */
+    ST_OFFERS_MODEL = 16, /* it saw that, and has a trained model for the recipient to adopt */
+    ST_ALWAYS_AVERAGES = 32,
     ST_RELAYS_MODEL = 64, /* it offers a trained model because it was restarted itself */
     ST_MAY_ADOPT = 128,   /* it has not yet declined the recipient's model, so the recipient must not ask for moves */
+    ST_TAKES_BACK = 256,
+    ST_IS_RUNNING = 512,
+    ST_REFUSES = 1024, /* it has found the two models unrelated */
     ST_ANY_OFFER = ST_OFFERS_MODEL | ST_RELAYS_MODEL
 };
 
 /* What a piece holds: values to move toward, or the moves; values to adopt; a request for such values. */
 enum { ST_MOVE, ST_COPY, ST_FETCH };
 
+/* An agent's last training step: its progress after that step, and the foremost progress that it knew of then. 0: there was none. */
+typedef struct st_last_training {
+    double trained, foremost;
+} st_last_training;
+
 typedef struct st_message_extension {
     uint32_t revision, seen; /* of the sender's manifest, from 1; of the recipient's, as the sender has it */
     uint16_t traits, age;    /* age and lineage: of the sender's model (lineage.c) */
     uint32_t entries;
     uint32_t piece, pieces, mode, lineage;
-    double pace;                     /* the sender's updates per second, or 0 */
-    double load, load_seconds;       /* the largest share / pace that it knows, or 0; for how long that holds (pace.c) */
-    uint64_t load_owner, load_stamp; /* the life of the agent with that load, and its count of steps */
+    double updates;        /* behind the sender's model (lineage.c) */
+    double progress, step; /* step: the advance by its last training step, or by that of an agent that it follows (waiting.c) */
+    st_last_training last;
 } st_message_extension;
 
 /* Traits of an array. ST_IS_MATCHED is not sent. */
-enum { ST_IS_DOUBLE = 1, ST_IS_STATISTIC = 2, ST_IS_FROZEN = 4, ST_IS_MATCHED = 128 };
-enum { ST_MOST_ARRAYS = 1 << 16 };
+enum { ST_IS_DOUBLE = 1, ST_IS_STATISTIC = 2, ST_IS_FROZEN = 4, ST_HAS_ORIGIN = 8, ST_IS_MATCHED = 128 };
+enum { ST_MOST_ARRAYS = 1 << 16, ST_SKETCH_BUCKETS = 7 };
+
+/* A summary of an array's initial values (origin.c). */
+typedef struct st_sketch {
+    float norm, buckets[ST_SKETCH_BUCKETS];
+} st_sketch;
 
 typedef struct st_manifest_entry {
     uint64_t name, checksum; /* name: its 64-bit FNV-1a hash */
     uint32_t count, traits;
+    st_sketch origin;
 } st_manifest_entry;
 
 enum { ST_AS_F32, ST_AS_FIXED, ST_AS_F64 };
@@ -113,7 +136,7 @@ typedef struct st_message {
     size_t size; /* of the payload */
 } st_message;
 
-/* Parses a message of a version up to `newest`, with all checks that need no agent. The payload points into `bytes`. ST_E_FORMAT. */
+/* Parses a message of version 1 or `newest`, with all checks that need no agent. The payload points into `bytes`. ST_E_FORMAT. */
 st_status st_message_parse(const void *bytes, int64_t size, int newest, st_message *message);
 
 #endif

@@ -63,11 +63,11 @@ void st_link_clear(st_agent *agent, st_link *link, int take_back) {
     st_round_free(agent, &link->round);
     st_lineage_drop_source(agent, link);
     link->other_lineage = (st_lineage){.id = 0, .born = INFINITY};
-    link->has_declined = link->other_has_declined = link->is_waiting = link->waits = 0;
+    link->has_declined = link->other_has_declined = link->is_waiting = link->waits = link->is_refused = link->is_newcomer = 0;
     link->is_extended = link->is_sparse = link->owes_manifest = 0;
     link->other_traits = link->other_revision = link->other_seen = 0;
-    link->other_pace = link->gap = 0;
-    link->exchanges = link->heard = 0;
+    link->progress = (st_link_progress){.state = ST_UNTRACKED};
+    link->exchanges = 0;
     link->awaits = link->other_joins = link->other_calm = 0;
     link->owes = -1;
     link->probed.number = 0;
@@ -116,12 +116,14 @@ st_status st_agent_drop(st_agent *agent, uint64_t neighbour, int32_t take_back) 
     st_link_clear(agent, link, take_back);
     link->is_open = 0;
     link->took_back = take_back != 0;
+    st_waiting_review(agent);
     return ST_OK;
 }
 
 uint32_t st_agent_count_neighbours(const st_agent *agent) {
     uint32_t count = 0;
-    for (size_t i = 0; i < agent->link_count; i++) count += agent->links[i].is_open && agent->links[i].other.number != 0;
+    for (size_t i = 0; i < agent->link_count; i++)
+        count += agent->links[i].is_open && agent->links[i].other.number != 0 && !agent->links[i].is_refused;
     return count;
 }
 
@@ -145,7 +147,7 @@ int st_agent_calm(const st_agent *agent) {
     if (agent->tolerance < 0) return 0;
     for (size_t i = 0; i < agent->link_count; i++) {
         const st_link *link = &agent->links[i];
-        if (!link->is_open) continue;
+        if (!link->is_open || link->is_refused) continue;
         if (!(link->residual <= agent->tolerance)) return 0;
         least = link->other_calm < least ? link->other_calm : least;
         has_heard |= link->other_calm >= ST_SETTLED;
@@ -194,9 +196,10 @@ st_status st_agent_get_info(const st_agent *agent, st_agent_info *info) {
                          .refused = agent->refused,
                          .is_joining = agent->options.joins != 0,
                          .has_rejoined = agent->has_rejoined,
-                         .pace = st_pace_of(agent),
-                         .scale = st_pace_scale(agent),
-                         .has_uneven_finish = st_pace_has_uneven_finish(agent)};
+                         .progress = st_waiting_progress(agent),
+                         .must_wait = agent->progress.is_waiting,
+                         .is_rejected = st_lineage_is_rejected(agent),
+                         .has_uneven_finish = st_waiting_has_uneven_finish(agent)};
     for (size_t i = 0; i < agent->link_count; i++) own.neighbours += agent->links[i].is_open;
     if (status == ST_OK) *info = own;
     return status;
@@ -210,6 +213,7 @@ st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st_neighb
     for (size_t i = 0; i < agent->link_count && status == ST_OK; i++) {
         const st_link *link = &agent->links[i];
         if (!link->is_open || seen++ != index) continue;
+        const int32_t version = link->is_extended ? ST_EXTENDED_VERSION : 1;
         const st_neighbour_info own = {.struct_size = sizeof own,
                                        .id = link->id,
                                        .is_asked = link->asks,
@@ -217,9 +221,9 @@ st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st_neighb
                                        .is_settled = link->other_calm >= ST_SETTLED,
                                        .exchanges = (int64_t)link->exchanges,
                                        .residual = link->residual,
-                                       .pace = link->other_pace,
-                                       .version = link->other.number == 0 ? 0 : 1 + link->is_extended,
-                                       .has_share = (link->other_traits & ST_HAS_SHARE) != 0};
+                                       .progress = link->progress.reported,
+                                       .version = link->other.number == 0 ? 0 : version,
+                                       .is_refused = link->is_refused};
         *info = own;
         return ST_OK;
     }

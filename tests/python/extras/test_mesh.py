@@ -28,7 +28,7 @@ def step_until(is_there, *agents, seconds=900):
     end = time.monotonic() + seconds
     while not is_there() and time.monotonic() < end:
         for agent in agents:
-            agent.step()
+            agent.step(0)
         time.sleep(0.002)
     return is_there()
 
@@ -58,7 +58,7 @@ def test_modules_train_one_model(make, name):
         library.manual_seed(0)
         models.append(library.nn.Sequential(library.nn.BatchNorm1d(2), library.nn.Linear(2, 1)))
         models[-1].register_buffer("mask", library.tensor([-float("inf"), 1e-20]))
-    agents, optimisers = chain(make, models), [library.optim.SGD(each.parameters(), lr=0.02) for each in models]
+    agents, optimisers = chain(make, models, share=1), [library.optim.SGD(each.parameters(), lr=0.02) for each in models]
     assert step_until(lambda: agents[0].neighbours, *agents)
     for _ in range(300):
         for model, optimiser, agent, goal in zip(models, optimisers, agents, (1, 3), strict=True):
@@ -148,7 +148,7 @@ def test_a_peer_that_knows_no_names_gets_no_envelope(make):
     with zmq.Context() as context, context.socket(zmq.ROUTER) as socket:
         socket.linger = 0
         socket.bind(ANY)
-        dialer = make(heads(["dog", "eel"]), 2, None, [socket.last_endpoint.decode()])
+        dialer = make(heads(["dog", "eel"]), 2, None, [socket.last_endpoint.decode()], key=False)
         assert step_until(lambda: socket.poll(0), dialer)
         caller, question = socket.recv_multipart()
         socket.send_multipart([caller, b"id" + (7).to_bytes(8, "little") + zlib.crc32(b"[[2], [3]]").to_bytes(4, "little") + bytes(4)])
@@ -288,7 +288,7 @@ def test_another_model_or_run_is_named(make, size, options, text):
 
 def test_rubbish_is_counted_and_changes_nothing(make):
     numbers = numpy.ones(3)
-    agent = make([numbers], 1, ANY)
+    agent = make([numbers], 1, ANY, key=False)
     with zmq.Context() as context, context.socket(zmq.DEALER) as socket, pytest.warns(RuntimeWarning, match="was rejected"):
         socket.linger = 0
         socket.connect(agent.address)

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Mesh agents with real models: frozen and integer tensors, large statistics, 16-bit and tied weights, pieces, shares and restarts."""
+"""Mesh agents with real models: frozen and integer tensors, large statistics, 16-bit and tied weights, pieces and restarts."""
 import collections
 import threading
 import time
-import types
 import warnings
 from concurrent.futures import ThreadPoolExecutor
 
@@ -151,7 +150,7 @@ def test_large_models_travel_as_float32_in_pieces(make, sent):
 
 def test_a_topos_absorbs_nan_and_bounds_changes(make):
     values = numpy.ones(3, "f4")
-    agent = make([values], 0, topos=st.zspace.Topos(-1.0, saturation=10.0))
+    agent = make([values], 0, share=1, topos=st.zspace.Topos(-1.0, saturation=10.0))
     values[:] = numpy.nan, 1e30, 1.5
     agent.step()
     assert values.tolist() == [1, 11, 1.5]
@@ -164,49 +163,18 @@ def test_a_topos_limits_the_size_of_each_tensor(make):
         make(model, 1, topos=st.zspace.Topos(max_volume=5))
 
 
-@pytest.mark.parametrize("option", ["joins", "take_back"])
-def test_a_string_as_a_flag_warns(make, option):
-    with pytest.warns(RuntimeWarning, match=f"{option}: the string 'no' counts as True"):
+@pytest.mark.parametrize("option", ["joins", "take_back", "waits"])
+def test_a_string_is_no_flag(make, option):
+    with pytest.raises(TypeError, match=f"{option}: 'no' is a string"):
         make([numpy.ones(2)], 0, **{option: "no"})
 
 
 def test_a_topos_does_not_clip_running_statistics(make):
     model = st.nn.BatchNorm1d(3)
-    agent = make(model, 0, topos=st.zspace.Topos(saturation=10.0))
+    agent = make(model, 0, share=1, topos=st.zspace.Topos(saturation=10.0))
     model.running_var[:] = st.tensor([9e8, numpy.nan, 1e30])
     agent.step()
     assert model.running_var.tolist() == [9e8, 1, 1]
-
-
-def train_at_two_paces(make, monkeypatch, shares, updates=1):
-    """Site 0 steps five times as often as site 1, on a simulated clock. Each step adds 1 to the site's own element."""
-    clock, values = types.SimpleNamespace(now=0.0), numpy.zeros((2, 2))
-    monkeypatch.setattr("spiraltorch.mesh.agent._clock", lambda: clock.now)
-    fast = make([values[0]], 0, ANY, share=shares[0])
-    slow = make([values[1]], 1, None, [fast.address], share=shares[1])
-    for _ in range(40):
-        for _ in range(5):
-            clock.now += 0.01
-            values[0, 0] += 1
-            fast.step()
-        values[1, 1] += 1
-        slow.step(updates)
-        exchange(fast, slow)
-    settle(fast, slow)
-    return fast.scale, slow.scale, values.sum(0)
-
-
-@pytest.mark.parametrize("shares, updates, scales", [((1, 1), 1, (0.2, 1)), ((10, 1), 1, (1, 0.5)), ((1, 1), 10, (1, 0.5))])
-def test_shares_scale_local_changes(make, monkeypatch, shares, updates, scales):
-    *found, sums = train_at_two_paces(make, monkeypatch, shares, updates)
-    assert found == pytest.approx(scales) and sums == pytest.approx(numpy.multiply(scales, (200, 40)), abs=16)
-
-
-@pytest.mark.parametrize("shares, text", [((None, None), "faster one's data weighs more"), ((None, 1), "has no `share`, unlike agent 1")])
-def test_without_a_share_nothing_is_scaled_but_there_is_a_warning(make, monkeypatch, shares, text):
-    with pytest.warns(RuntimeWarning, match=text):
-        *_, sums = train_at_two_paces(make, monkeypatch, shares)
-    assert sums == pytest.approx([200, 40])
 
 
 @pytest.mark.parametrize("restarted", [0, 1])
@@ -236,7 +204,6 @@ def have_exchanged(*agents, links=2, times=8):
     return all(sum(each.exchanges >= times for each in agent.neighbours) >= links for agent in agents)
 
 
-@pytest.mark.filterwarnings("ignore:agent . makes")
 def test_workers_that_restart_together_adopt_the_model_of_a_slow_survivor(make, tmp_path):
     values = numpy.zeros((4, 3))
     agents = [ring_worker(make, tmp_path, values, id) for id in range(4)]
@@ -318,7 +285,7 @@ def test_a_listener_warns_once_of_rejected_keys(make, tmp_path):
 
 @pytest.mark.parametrize("options, error, text", [
     ({"share": 0}, ValueError, "share: 0"), ({"share": "1"}, ValueError, "share: '1'"), ({"topos": 1}, TypeError, "topos: .* got int"),
-    ({"model": [numpy.zeros(1), numpy.zeros(1, complex)]}, TypeError, "complex128"),
+    ({"key": True}, TypeError, "key: True"), ({"model": [numpy.zeros(1), numpy.zeros(1, complex)]}, TypeError, "complex128"),
 ])
 def test_invalid_options(options, error, text):
     with pytest.raises(error, match=text):

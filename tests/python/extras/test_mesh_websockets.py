@@ -24,7 +24,8 @@ pytestmark = pytest.mark.filterwarnings("ignore:agent 5. a .*(rejected|refuse)")
 def listen():
     with contextlib.ExitStack() as stack:
         yield lambda address=ANY, values=None, **options: stack.enter_context(
-            Agent({"w": numpy.ones(3) if values is None else values}, 5, address, origins=[SITE + ":443"], **options))
+            Agent({"w": numpy.ones(3) if values is None else values}, 5, address, origins=[SITE + ":443"],
+                  key=None if "tokens" in options else False, **options))
 
 
 def dial(agent, suffix="", **options):
@@ -107,7 +108,7 @@ def test_random_frames_change_nothing(listen):
     with dial(agent) as socket:
         assert greet(agent, socket)
         for count in range(1, 101):
-            start = generator.choice([b"x", b"STgm\x01", b"STgm\x02\x04", b"STgm\x02\x05"])
+            start = generator.choice([b"x", b"STgm\x01", b"STgm\x03\x04", b"STgm\x03\x05"])
             frame = start + generator.randbytes(generator.choice([0, 20, 98, 170, 194, 300]))
             socket.send(frame if count % 10 else frame.decode("latin-1"))
             assert reply(agent, socket).startswith(b"no") and agent.refused == count
@@ -119,11 +120,11 @@ def test_random_frames_change_nothing(listen):
 
 def test_a_tab_that_closes_is_dropped_at_once(listen):
     agent = listen(patience=1e6)
-    hello = b"STgm\x01\x00\x11\x00" + numpy.array([9, 5, 0, 1, 1, 0, 0, 1, 3, 0, 0, 0], "<u8").tobytes()  # from agent 9, of 3 values
+    hello = b"STgm\x01\x00\x21\x00" + numpy.array([9, 5, 0, 1, 1, 0, 0, 1, 3, 0, 0, 0], "<u8").tobytes()  # from agent 9, of 3 values
     with dial(agent) as socket:
         assert greet(agent, socket)
         socket.send(hello)
-        assert reply(agent, socket).startswith(b"STgm\x02\x04") and [each.id for each in agent.neighbours] == [9]
+        assert reply(agent, socket).startswith(b"STgm\x03\x04") and [each.id for each in agent.neighbours] == [9]
     end = time.monotonic() + 900
     while agent.neighbours and time.monotonic() < end:
         agent.step()
@@ -138,11 +139,12 @@ def test_unsafe_or_useless_settings_are_rejected(tmp_path):
         (ANY, {"origins": SITE + "/"}, "origins"),
         ("ws://mesh.invalid:1", {"tokens": tmp_path / "tokens"}, "needs wss://"), ("wss://mesh.invalid:1", {}, "and `tokens`"),
         ("wss://127.0.0.1:*", {}, "certificate: is required"), ("wss://127.0.0.1:*", {"certificate": tmp_path / "key"}, "not a PEM"),
-        (ANY, keys, "would bypass `key`"), (ANY, {"tokens": tmp_path / "key"}, "tokens: line 1"), (ANY, {"tokens": "x"}, "not a file"),
+        (ANY, keys, "tokens: is missing"), (ANY, {"key": None}, "tokens: is missing.*key=False"),
+        (ANY, {"tokens": tmp_path / "key"}, "tokens: line 1"), (ANY, {"tokens": "x"}, "not a file"),
         ("tcp://127.0.0.1:*", {}, "origins: applies to WebSockets"), ([ANY, ANY], {}, "at most one"), (ANY, {"part": 0.5}, "part: 0.5"),
         ("ws://127.0.0.1", {}, "is not an address"),
     ]:
         with pytest.raises(ValueError, match=text):
-            Agent([numpy.zeros(9)], 1, address, **{"origins": SITE, **options})
+            Agent([numpy.zeros(9)], 1, address, **{"origins": SITE, "key": False, **options})
     with pytest.raises(ValueError, match="tokens: line 1"):
         make_token(tmp_path / "key")

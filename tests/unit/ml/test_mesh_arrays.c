@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* test_mesh_arrays.c - agents that share arrays: pieces on a faulty network, frozen arrays, statistics, shares, restarts and version 1. */
+/* test_mesh_arrays.c - agents that share arrays: pieces on a faulty network, frozen arrays, statistics, restarts and version 1. */
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,7 +14,7 @@
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
 
-enum { AGENTS = 4, WEIGHTS = 21, COUNT = WEIGHTS + 6, BYTES = 600, IN_FLIGHT = 512 };
+enum { AGENTS = 4, WEIGHTS = 21, COUNT = WEIGHTS + 6, BYTES = 700, IN_FLIGHT = 512 };
 
 #define CHECK(call) assert_int_equal(call, ST_OK)
 
@@ -41,7 +41,7 @@ typedef struct network {
     site sites[AGENTS];
     letter letters[IN_FLIGHT];
     size_t in_flight;
-    int64_t largest, bytes;
+    int64_t largest, bytes; /* largest: of the pieces */
 } network;
 
 static network net;
@@ -80,6 +80,7 @@ static st_status try_start(st_context *context, st_agent_options options, st_sha
     list_data(at, data);
     st_agent_destroy(at->agent);
     sharing.struct_size = sizeof sharing;
+    sharing.never_waits = 1;
     const st_status status = st_agent_create_shared(context, 4, arrays, data, &options, &sharing, &at->agent);
     return status == ST_OK && options.id > 0 ? st_agent_connect(at->agent, options.id - 1) : status;
 }
@@ -113,7 +114,7 @@ static st_status transmit(st_agent *agent) {
             if (status != ST_OK) return status;
             if (sent.size == 0) break;
             net.bytes += sent.size;
-            net.largest = sent.size > net.largest ? sent.size : net.largest;
+            if (sent.bytes[offsetof(st_message_header, kind)] != ST_MANIFEST && sent.size > net.largest) net.largest = sent.size;
             if (net.in_flight < IN_FLIGHT && !st_random_chance(&net.random, net.loss, 100)) net.letters[net.in_flight++] = sent;
             CHECK(st_agent_get_neighbour(agent, i, &link));
         } while (!link.awaits);
@@ -211,7 +212,7 @@ static void test_pieces_conserve_totals_on_a_faulty_network(void **state) {
             assert_int_equal(info_of(i).refused, 0);
             assert_int_equal(net.sites[i].agent->links[0].flow != NULL, seed % 5 == 0);
         }
-        assert_true(net.largest <= (int64_t)st_header_bytes(2) + 4 * 16 + 12 * 8);
+        assert_true(net.largest <= (int64_t)st_header_bytes(ST_EXTENDED_VERSION) + 4 * 16 + 12 * 8);
     }
     reset(0, 0);
     st_context_destroy(portable);
@@ -225,7 +226,7 @@ static void test_weights_travel_as_float32_until_settling(void **state) {
     for (int width = 4; width <= 8; width += 4) {
         net.bytes = 0;
         run(1);
-        assert_int_equal(net.bytes, 2 * ((int)st_header_bytes(2) + 3 * 16 + WEIGHTS * width + 4 * 8));
+        assert_int_equal(net.bytes, 2 * ((int)st_header_bytes(ST_EXTENDED_VERSION) + 3 * 16 + WEIGHTS * width + 4 * 8));
         CHECK(st_agent_settle(net.sites[1].agent, 1e-6));
         run(1);
     }
@@ -240,153 +241,6 @@ static void test_an_array_that_is_unfrozen_spreads(void **state) {
     net.sites[0].shares_base = 1;
     settle();
     for (int i = 0; i < 3; i++) assert_near((double)net.sites[i].base[1], 2, 1e-6);
-}
-
-/* Site 0 has its optimum at 0 and updates every round. The last site has it at 1, and updates every `period` rounds. */
-static void train(int rounds, int period) {
-    for (int round = 0; round < rounds; round++) {
-        net.now += 1e-3;
-        for (int i = 0; i < net.count; i++) {
-            const int is_last = i == net.count - 1, trains = i == 0 || (is_last && period > 0 && round % period == 0);
-            float *weight = &net.sites[i].weights[0];
-            if (trains) *weight -= 0.01F * (*weight - (float)is_last);
-            if (trains) net.sites[i].weights[1] += 1;
-            if (trains) net.sites[i].variance[0] += 1;
-            CHECK(try_step(i, trains));
-        }
-    }
-}
-
-static void test_shares_set_the_weights_of_sites(void **state) {
-    const struct {
-        double shares[2], optimum;
-        int period;
-    } cases[] = {{{0, 0}, 1 / 6.0, 5}, {{1, 1}, 0.5, 5}, {{1, 3}, 0.75, 2}, {{300, 100}, 0.25, 5}, {{9, 1}, 0.1, 3}};
-    (void)state;
-    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
-        reset(c, 3);
-        net.loss = 10;
-        for (int i = 0; i < 3; i++) start(i, (st_sharing_options){.share = cases[c].shares[i / 2]});
-        train(6000, cases[c].period);
-        assert_near(info_of(0).pace, 1000, 1);
-        assert_true(fmax(info_of(0).scale, info_of(2).scale) == 1);
-        settle();
-        assert_near((double)net.sites[1].weights[0], cases[c].optimum, 0.02);
-        assert_near(3 * net.sites[1].variance[0], 6000 + 6000.0 / cases[c].period, 1e-3);
-    }
-}
-
-static void test_a_paused_agent_stops_slowing_the_others(void **state) {
-    (void)state;
-    reset(0, 3);
-    for (int i = 0; i < 3; i++) start(i, (st_sharing_options){.share = 1});
-    train(500, 10);
-    assert_near(info_of(0).scale, 0.1, 0.001);
-    train(1200, 0);
-    assert_true(info_of(0).scale == 1 && info_of(2).pace == 0);
-    train(100, 10);
-    assert_near(info_of(0).scale, 0.1, 0.015); /* the pause does not count as slowness */
-}
-
-/* The sites at the ends of the chain update every periods[0] and periods[1] rounds, or never with 0. The clock jitters. */
-static void train_at_both_ends(int rounds, const int periods[2], double seconds_per_round) {
-    for (int round = 0; round < rounds; round++) {
-        net.now += seconds_per_round * (0.9 + 0.2 * uniform());
-        for (int i = 0; i < net.count; i++) {
-            const int is_end = i == 0 || i == net.count - 1, period = periods[i > 0];
-            const int trains = is_end && period > 0 && round % period == 0;
-            net.sites[i].weights[0] += (float)trains;
-            CHECK(try_step(i, trains));
-        }
-    }
-}
-
-static int count_uneven(void) {
-    int count = 0;
-    for (int i = 0; i < net.count; i++) count += info_of(i).has_uneven_finish;
-    return count;
-}
-
-static void test_an_uneven_finish_is_noticed_directly_and_through_relays(void **state) {
-    (void)state;
-    for (int variant = 0; variant < 12; variant++) {
-        const int count = 2 + variant / 4, early = variant % 2 * (count - 1), has_share = variant / 2 % 2 || count == 4;
-        int periods[2] = {2, 2};
-        reset((uint64_t)variant, count);
-        net.loss = net.disorder = 10;
-        for (int i = 0; i < count; i++) start(i, (st_sharing_options){.share = has_share});
-        train_at_both_ends(400, periods, 0.01);
-
-        periods[early > 0] = 0;
-        train_at_both_ends(6, periods, 0.01);
-        assert_int_equal(count_uneven(), 0);
-
-        train_at_both_ends(600, periods, 0.01);
-        settle();
-        const int neighbour = early > 0 ? early - 1 : 1;
-        assert_true(info_of(neighbour).has_uneven_finish);
-        if (has_share || count == 2) assert_true(info_of(early).has_uneven_finish);
-    }
-}
-
-static void test_both_of_two_agents_notice_16_or_so_missed_steps(void **state) {
-    (void)state;
-    for (int early = 0; early < 2; early++) {
-        const int periods[2] = {early != 0, early != 1};
-        reset(0, 2);
-        for (int i = 0; i < 2; i++) start(i, (st_sharing_options){.share = 0});
-        train_at_both_ends(60, (int[]){1, 1}, 0.001);
-        train_at_both_ends(12, periods, 0.001);
-        assert_int_equal(count_uneven(), 0);
-
-        train_at_both_ends(8, periods, 0.001);
-        settle();
-        assert_int_equal(count_uneven(), 2);
-    }
-}
-
-/* A pace is first sent at step 33. Site 0 trains on while site 1 pauses near that step, which must not set its usual interval. */
-static void test_an_early_delay_does_not_hide_an_uneven_finish(void **state) {
-    (void)state;
-    for (int delayed_at = 30; delayed_at < 38; delayed_at++) {
-        reset(0, 2);
-        for (int i = 0; i < 2; i++) start(i, (st_sharing_options){.share = 0});
-        train_at_both_ends(delayed_at, (int[]){1, 1}, 0.001);
-        train_at_both_ends(10, (int[]){1, 0}, 0.001);
-        train_at_both_ends(60 - delayed_at, (int[]){1, 1}, 0.001);
-        train_at_both_ends(40, (int[]){1, 0}, 0.001);
-        settle();
-        assert_int_equal(count_uneven(), 2);
-    }
-}
-
-static void test_a_common_end_is_even_at_any_pace_and_after_a_pause(void **state) {
-    (void)state;
-    for (int variant = 0; variant < 12; variant++) {
-        const int count = 2 + variant % 3, period = 1 + 10 * (variant / 3);
-        reset((uint64_t)variant, count);
-        net.loss = net.disorder = 10;
-        for (int i = 0; i < count; i++) start(i, (st_sharing_options){.share = 1});
-        train_at_both_ends(40 * period, (int[]){1, period}, 0.001);
-        train_at_both_ends(40 * period, (int[]){1, 0}, 0.001);
-        train_at_both_ends(40 * period, (int[]){1, period}, 0.001);
-        settle();
-        assert_int_equal(count_uneven(), 0);
-    }
-}
-
-static void test_a_neighbour_that_left_early_is_an_uneven_finish(void **state) {
-    (void)state;
-    reset(0, 2);
-    for (int i = 0; i < 2; i++) start(i, (st_sharing_options){.share = 1});
-    train_at_both_ends(100, (int[]){1, 1}, 0.001);
-    CHECK(st_agent_drop(net.sites[0].agent, 1, 0));
-    net.count = 1;
-    net.in_flight = 0;
-    assert_false(info_of(0).has_uneven_finish);
-
-    train_at_both_ends(100, (int[]){1, 0}, 0.001);
-    assert_true(info_of(0).has_uneven_finish);
 }
 
 static void test_a_restarted_agent_adopts_a_trained_model(void **state) {
@@ -465,6 +319,8 @@ static void test_misuse_changes_nothing(void **state) {
     reset(0, 1);
     assert_int_equal(try_start(NULL, options_of(0), (st_sharing_options){.share = -1}), ST_E_ARGUMENT);
     assert_int_equal(try_start(NULL, options_of(0), (st_sharing_options){.piece = ST_AGENT_PIECE + 1}), ST_E_ARGUMENT);
+    assert_int_equal(try_start(NULL, options_of(0), (st_sharing_options){.patience = -1}), ST_E_ARGUMENT);
+    assert_int_equal(try_start(NULL, options_of(0), (st_sharing_options){.rejoins = 1, .always_averages = 1}), ST_E_ARGUMENT);
     start(0, (st_sharing_options){.piece = 0});
     list_data(at, data);
     assert_int_equal(st_agent_read(at->agent, "STgm", 4), ST_E_STATE);
@@ -510,13 +366,6 @@ int main(void) {
         cmocka_unit_test(test_pieces_conserve_totals_on_a_faulty_network),
         cmocka_unit_test(test_weights_travel_as_float32_until_settling),
         cmocka_unit_test(test_an_array_that_is_unfrozen_spreads),
-        cmocka_unit_test(test_shares_set_the_weights_of_sites),
-        cmocka_unit_test(test_a_paused_agent_stops_slowing_the_others),
-        cmocka_unit_test(test_an_uneven_finish_is_noticed_directly_and_through_relays),
-        cmocka_unit_test(test_both_of_two_agents_notice_16_or_so_missed_steps),
-        cmocka_unit_test(test_an_early_delay_does_not_hide_an_uneven_finish),
-        cmocka_unit_test(test_a_common_end_is_even_at_any_pace_and_after_a_pause),
-        cmocka_unit_test(test_a_neighbour_that_left_early_is_an_uneven_finish),
         cmocka_unit_test(test_a_restarted_agent_adopts_a_trained_model),
         cmocka_unit_test(test_taking_back_restores_a_large_statistic),
         cmocka_unit_test(test_version_1_gets_all_arrays_in_order),

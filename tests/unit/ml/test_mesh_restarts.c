@@ -17,7 +17,7 @@
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
 
-enum { MAX_AGENTS = 8, MARKERS = 11, FROZEN = 3, TRAINED = 8, MESSAGE_BYTES = 352, INBOX = 96, MAX_ROUNDS = 20000 };
+enum { MAX_AGENTS = 8, MARKERS = 11, FROZEN = 3, TRAINED = 8, MESSAGE_BYTES = 416, INBOX = 96, MAX_ROUNDS = 20000 };
 enum { LINE, RING, STAR, COMPLETE, TREE, TOPOLOGIES };
 
 #define CHECK(call) assert_int_equal(call, ST_OK)
@@ -45,7 +45,7 @@ typedef struct worker {
 
 static struct {
     st_random random;
-    int seed, round, count, piece;
+    int seed, round, count, piece, always_averages;
     uint32_t loss, max_delay; /* percent; rounds */
     double part;
     int dials[MAX_AGENTS][MAX_AGENTS];
@@ -84,7 +84,11 @@ static void start(int id, float marker) {
     worker *self = &net.workers[id];
     const st_shared_array arrays[] = {{"frozen", FROZEN, 0, ST_F32, ST_SHARED_FROZEN},
                                       {"weights", MARKERS + 1, 0, ST_F32, ST_SHARED_PARAMETER}};
-    const st_sharing_options sharing = {.struct_size = sizeof sharing, .piece = net.piece, .rejoins = !self->joins};
+    const st_sharing_options sharing = {.struct_size = sizeof sharing,
+                                        .piece = net.piece,
+                                        .rejoins = !self->joins && !net.always_averages,
+                                        .never_waits = 1,
+                                        .always_averages = net.always_averages};
     st_agent_options options;
     st_agent_options_init(&options, (uint64_t)id);
     options.joins = self->joins;
@@ -307,11 +311,12 @@ static void test_each_report_of_adoption_is_true(void **state) {
     }
 }
 
-static void test_a_cold_start_averages_all_models(void **state) {
+static void test_a_cold_start_may_average_all_models(void **state) {
     (void)state;
     for (int seed = 0; seed < seeds() / 4; seed++) {
         float sum = 0;
         random_network(seed);
+        net.always_averages = 1;
         for (int i = 0; i < net.count; i++) {
             const float marker = (float)below(TRAINED);
             sum += marker;
@@ -380,7 +385,7 @@ static void test_an_array_may_be_unfrozen_during_adoption(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_any_subset_may_restart_at_any_moment), cmocka_unit_test(test_each_report_of_adoption_is_true),
-        cmocka_unit_test(test_a_cold_start_averages_all_models),     cmocka_unit_test(test_the_older_of_two_offered_models_wins),
+        cmocka_unit_test(test_a_cold_start_may_average_all_models),  cmocka_unit_test(test_the_older_of_two_offered_models_wins),
         cmocka_unit_test(test_a_silent_source_is_replaced),          cmocka_unit_test(test_an_array_may_be_unfrozen_during_adoption),
     };
     const int failures = cmocka_run_group_tests(tests, NULL, NULL);

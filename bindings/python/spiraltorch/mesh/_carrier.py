@@ -16,11 +16,11 @@ import typing
 from .._core.dtypes import numpy
 from ._dialing import Dialing
 from ._websockets import Access, Listener
-from .keys import Key, is_loopback, load_zmq, public_keys, secret_key
+from .keys import Key, is_loopback, load_zmq, own_key, public_keys, secret_key
 
 _QUEUE = 4  # frames that may wait in a connection, each way, besides the pieces of one exchange; further ones are lost and resent
 PIECE = 1 << 17  # ST_AGENT_PIECE
-_LARGEST_PIECE = 3 << 20  # bytes: above any piece or manifest, which are all that browsers send
+_LARGEST_PIECE = 4 << 20  # bytes: above any piece or manifest, which are all that browsers send
 _SLACK = 1024  # bytes beyond a message: for the handshake, the cipher and a refusal's text
 
 
@@ -38,7 +38,7 @@ def _checked(address: str, name: str, has_key: bool) -> str:
     if address.startswith("ipc://") or is_loopback(address[6:].rpartition(":")[0]):
         return address
     if not has_key:
-        raise ValueError(f"{name}: {address} is not a loopback address, so anyone could read and change the model; give `key` and "
+        raise ValueError(f"{name}: {address} is not a loopback address, so its agents need keys of their own; give `key` and "
                          "`allowed`, which `python3 -m spiraltorch.mesh key FILE` makes")
     return address
 
@@ -84,31 +84,38 @@ class Carrier:
     """The sockets of one agent. Only `wait` blocks. libzmq's I/O thread transfers the data, and reconnects after a failure."""
 
     def __init__(self, listen: str | typing.Iterable[str] | None, neighbours: typing.Mapping[str, Key | None],
-                 key: Key | None, allowed: typing.Iterable[Key], largest: int, access: Access | None = None) -> None:
+                 key: Key | typing.Literal[False] | None, allowed: typing.Iterable[Key], largest: int,
+                 access: Access | None = None) -> None:
         self.zmq, self.largest, self._queue = load_zmq(), largest, _QUEUE + largest // (8 * PIECE)
         _keep_freed_frames(largest // 2)
         access = access or Access()
         native, web = _by_transport(listen, access)
         __import__("zmq.utils.z85")
-        self.secret = None if key is None else secret_key(key)
-        dialled = {_checked(address, "neighbours", key is not None): [] if theirs is None else public_keys(theirs, "neighbours")
+        has_key = key is not None and key is not False
+        self.secret = None if key is None or key is False else secret_key(key)
+        native = [_checked(address, "listen", has_key) for address in native]
+        dialled = {_checked(address, "neighbours", has_key): [] if theirs is None else public_keys(theirs, "neighbours")
                    for address, theirs in neighbours.items()}
         known = {each for some in (*dialled.values(), *(public_keys(each, "allowed") for each in allowed)) for each in some}
-        if key is None and known:
+        if not has_key and known:
             raise ValueError("key: is missing; an agent needs its own key to verify those of others")
-        if key is not None and any(len(theirs) != 1 for theirs in dialled.values()):
+        if has_key and any(len(theirs) != 1 for theirs in dialled.values()):
             raise ValueError('neighbours: with `key`, give each one\'s public key: {"tcp://host:7001": "theirs.pub"}')
-        if key is not None and not known:
+        if has_key and not known:
             raise ValueError("allowed: is empty; give the public keys of the permitted agents")
+        if key is None and (native or dialled):
+            self.secret = own_key()
+            known = {self.zmq.curve_public(self.secret)}
+            dialled = dict.fromkeys(dialled, list(known))
         self.context, self.poller = self.zmq.Context(), self.zmq.Poller()
         self.sockets: dict[str | None, typing.Any] = {}  # None: the ROUTER
-        self.dialings = {address: Dialing(self.zmq, next(iter(theirs), None)) for address, theirs in dialled.items()}
+        self.dialings = {address: Dialing(self.zmq, next(iter(theirs), None), has_key) for address, theirs in dialled.items()}
         self.rejected_keys: collections.deque[str] = collections.deque(maxlen=1)  # the latest, from the authenticating thread
         self._web: Listener | None = None
         try:
-            self.addresses = [self._listen(_checked(each, "listen", key is not None), known) for each in native]
+            self.addresses = [self._listen(each, known) for each in native]
             for each in web:
-                self._web = Listener(each, access, key is not None, min(largest + _SLACK, _LARGEST_PIECE), self._queue)
+                self._web = Listener(each, access, key is False, min(largest + _SLACK, _LARGEST_PIECE), self._queue)
                 self.poller.register(self._web.bell, self.zmq.POLLIN)
                 self.addresses.append(self._web.address)
             self.address = next(iter(self.addresses), None)

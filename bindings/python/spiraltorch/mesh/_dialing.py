@@ -6,6 +6,8 @@ import itertools
 import struct
 import typing
 
+from .keys import OPEN_LOOPBACK
+
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.5, 8.0  # seconds before dialing again; they double
 _HANGUPS = 3  # handshakes in a row that break off before that is reported: a listener that stops causes one, too
 _numbers = itertools.count()
@@ -14,8 +16,8 @@ _numbers = itertools.count()
 class Dialing:
     """The state of one dialed address. `failure` says why the last handshake failed, and is empty after one succeeds."""
 
-    def __init__(self, zmq: typing.Any, server_key: bytes | None) -> None:
-        self._zmq, self.server_key = zmq, server_key
+    def __init__(self, zmq: typing.Any, server_key: bytes | None, has_given_key: bool) -> None:
+        self._zmq, self.server_key, self._has_given_key = zmq, server_key, has_given_key
         self.failure = ""
         self._monitor: typing.Any = None
         self._due: float | None = None
@@ -51,13 +53,18 @@ class Dialing:
             return
         if self._due is None:
             self._due = now + self._pause
+        self._hangups += event == zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL
         if event == zmq.EVENT_HANDSHAKE_FAILED_AUTH:
-            self.failure = "it rejected this agent's key; add the public key to its `allowed`"
+            self._fail("it rejected this agent's key", "add the public key to its `allowed`")
         elif event == zmq.EVENT_HANDSHAKE_FAILED_PROTOCOL and detail == zmq.PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH:
-            self.failure = "only one side uses keys; give `key` to both"
+            self._fail("only one side uses keys", "give `key` to both")
         elif event == zmq.EVENT_HANDSHAKE_FAILED_PROTOCOL:
-            self.failure = f"ZeroMQ protocol error {detail:#x}; check the address and the keys"
-        elif event == zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL:
-            self._hangups += 1
-            if self._hangups >= _HANGUPS and not self.failure:
-                self.failure = "it closed the connection; check its public key in `neighbours`, and that both sides use keys or neither"
+            self._fail(f"ZeroMQ protocol error {detail:#x}", "check the address and the keys")
+        elif self._hangups >= _HANGUPS and not self.failure:
+            self._fail("it closed the connection", "check its public key in `neighbours`, and that both sides use keys or neither")
+
+    def _fail(self, what: str, advice: str) -> None:
+        if not self._has_given_key:
+            advice = ("without `key`, both agents need the same release and the same SpiralTorch home. For a container, a tunnel or a C "
+                      f"agent, give keys to both, or give every Python agent {OPEN_LOOPBACK}")
+        self.failure = f"{what}; {advice}"

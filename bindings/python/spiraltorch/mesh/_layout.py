@@ -22,7 +22,7 @@ from .._core.parameter_names import canonical
 
 _DIGEST_SIZE = 8  # no more than one number, so that all digests fit the frame limit of a peer with the same model
 _HEADER = struct.Struct("<72xQQ16x")  # `numbers` and `count` of st_message_header in src/ml/mesh/message.h
-_EXTENSION_SIZE = 72  # of st_message_extension, which follows it in version 2
+_EXTENSION_SIZE = 72  # of st_message_extension, which follows it in version 3
 
 
 def _digest(data: bytes) -> bytes:

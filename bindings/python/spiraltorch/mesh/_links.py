@@ -20,7 +20,6 @@ import dataclasses
 import os
 import time
 import typing
-import warnings
 
 from .. import _engine
 from .._core.dtypes import numpy
@@ -32,8 +31,12 @@ from ._layout import Layout, Permutation
 _NAMES = b"names"
 _FIRST_PAUSE, _LONGEST_TEXT = 0.25, 300  # seconds before something is said again, which double; bytes of a refusal
 _LARGE_FRAME = 1 << 16  # bytes from which a request is answered at once, and in its own memory
-_PIECE_REQUEST = b"\x02\x05"  # bytes 4 and 5 of such a message: its version and kind
+_PIECE_REQUEST = b"\x03\x05"  # bytes 4 and 5 of such a message: its version and kind
 _MOST_PROBLEMS = 100  # that are reported, since any website can cause new ones
+
+UNRELATED = ("started from other weights than this agent, and one of them has trained, so their mean would be useless. Initialize all "
+             "models with the same seed, or give joins=True to the agent that is to adopt the other's model, or joins=False to average "
+             "them")
 
 
 class RejectedKeyWarning(UserWarning):
@@ -51,8 +54,7 @@ class LinkStatus(typing.NamedTuple):
     is_settled: bool
     exchanges: int
     residual: float
-    pace: float
-    has_share: bool
+    is_refused: bool
 
 
 class Status(typing.NamedTuple):
@@ -62,10 +64,15 @@ class Status(typing.NamedTuple):
     is_settled: bool
     is_joining: bool
     has_rejoined: bool
-    pace: float
-    scale: float
+    progress: float
+    must_wait: bool
+    is_rejected: bool
     has_uneven_finish: bool
     links: dict[int, LinkStatus]
+
+    @property
+    def accepted(self) -> list[LinkStatus]:
+        return [link for link in self.links.values() if not link.is_refused]
 
 
 def status_of(core: object) -> Status:
@@ -116,15 +123,16 @@ class Links:
         for problem in self.carrier.maintain():
             if problem not in self._problems and len(self._problems) < _MOST_PROBLEMS:
                 self._problems.add(problem)
-                warnings.warn(f"agent {self.id}: {problem}", RuntimeWarning, stacklevel=3)
+                warn_caller(f"agent {self.id}: {problem}", RuntimeWarning)
         self._report_rejected_key()
         for route, frame, envelope in self.carrier.receive_with_envelopes():
             self._take(route, frame, envelope)
         closed = self.carrier.take_closed()
         for each, other in list(self.others.items()):
             if other.silence > self.patience:
+                if not status_of(self.core).links[each].is_refused:
+                    self.lost.add(each)
                 self._drop(each)
-                self.lost.add(each)
             elif other.route in closed:
                 self._drop(each)
                 self.has_had_tabs = True
@@ -195,19 +203,13 @@ class Links:
             elif bytes(frame[:2]) == b"id" and len(frame) in (10, len(self.greeting)):
                 self._hear_greeting(route, bytes(frame), envelope)
             elif bytes(frame[:2]) == b"no":
-                self._hear_refusal(route, bytes(frame[2:_LONGEST_TEXT]).decode(errors="replace"))
+                self._complain(route, f"rejected this agent: {bytes(frame[2:_LONGEST_TEXT]).decode(errors='replace')!r}")
             else:
                 self._read(route, frame)
         except (_engine.Error, ValueError) as error:
             self.refused += 1
             self.carrier.send(route, b"no" + str(error).encode())
             self._complain(route, f"was rejected: {error}")
-
-    def _hear_refusal(self, route: Route, reason: str) -> None:
-        if "uses protocol version 2, and this one 1" in reason and route.address in self.found:  # it restarted as an earlier release
-            self._reconnect(self.found[route.address])
-        else:
-            self._complain(route, f"rejected this agent: {reason!r}")
 
     def _reconnect(self, neighbour: int) -> None:
         for address in self._drop(neighbour):
@@ -218,7 +220,7 @@ class Links:
         text = f"{route.address or 'a caller'} {reason}"
         self.fatal = text if route.address else self.fatal
         if text != self.refusal:
-            warnings.warn(f"agent {self.id}: {text}", RuntimeWarning, stacklevel=6)
+            warn_caller(f"agent {self.id}: {text}", RuntimeWarning)
         self.refusal = text
 
     def _hear_greeting(self, route: Route, frame: bytes, envelope: bytes) -> None:
@@ -259,7 +261,14 @@ class Links:
             self.former[neighbour] = self.others[neighbour].life, self.now
             self._reconnect(neighbour)
         permutation = self._permutations.get(route.address)
-        _engine.agent_read(self.core, message if permutation is None else permutation.incoming(message))
+        try:
+            _engine.agent_read(self.core, message if permutation is None else permutation.incoming(message))
+        except _engine.Error:
+            link = status_of(self.core).links.get(neighbour)
+            if link is None or not link.is_refused:
+                raise
+            self.refused += 1  # the agents tell each other of this refusal themselves
+            warn_caller(f"agent {self.id}: agent {neighbour} was rejected: it {UNRELATED}", RuntimeWarning)
         if neighbour in status_of(self.core).links:
             other = self.others.setdefault(neighbour, _Other(route))
             self.lost.discard(neighbour)

@@ -21,7 +21,7 @@ import ssl
 import threading
 import typing
 
-from .keys import Key, is_loopback, token_digest, token_digests
+from .keys import OPEN_LOOPBACK, Key, is_loopback, token_digest, token_digests
 
 Certificate = typing.Union[ssl.SSLContext, Key, tuple[Key, Key]]
 
@@ -69,11 +69,12 @@ def _tls(certificate: Certificate) -> ssl.SSLContext:
     return context
 
 
-def _check_security(address: str, is_secure: bool, is_local: bool, access: Access, has_key: bool) -> None:
+def _check_security(address: str, is_secure: bool, is_local: bool, access: Access, is_open: bool) -> None:
     if not is_local and not (is_secure and access.tokens is not None):
         raise ValueError(f"listen: {address} is not a loopback address, so it needs wss://, `certificate` and `tokens`")
-    if has_key and access.tokens is None:
-        raise ValueError("tokens: is missing, so WebSocket callers would bypass `key`; run `python3 -m spiraltorch.mesh token FILE`")
+    if not is_open and access.tokens is None:
+        raise ValueError("tokens: is missing, and WebSocket callers have no key; give the FILE of `python3 -m spiraltorch.mesh token "
+                         f"FILE`, or {OPEN_LOOPBACK}")
     if is_secure != (access.certificate is not None):
         raise ValueError("certificate: is required for wss://, and has no use with ws://")
     if access.tokens is not None:
@@ -83,12 +84,12 @@ def _check_security(address: str, is_secure: bool, is_local: bool, access: Acces
 class Listener:
     """Accepts WebSocket connections, which are identified by numbers. `bell` is a socket that becomes readable when something arrives."""
 
-    def __init__(self, address: str, access: Access, has_key: bool, largest: int, queue: int) -> None:
+    def __init__(self, address: str, access: Access, is_open: bool, largest: int, queue: int) -> None:
         parts = _ADDRESS.fullmatch(address)
         if parts is None or (parts[3] != "*" and int(parts[3]) > 65535):
             raise ValueError(f'listen: {address!r} is not an address such as "ws://127.0.0.1:7002"')
         scheme, host, port = parts[1], "127.0.0.1" if parts[2] == "localhost" else parts[2], 0 if parts[3] == "*" else int(parts[3])
-        _check_security(address, scheme == "wss", is_loopback(host), access, has_key)
+        _check_security(address, scheme == "wss", is_loopback(host), access, is_open)
         self._origins, self._tokens = _origins(access.origins), None if access.tokens is None else os.path.abspath(access.tokens)
         tls = None if access.certificate is None else _tls(access.certificate)
         try:

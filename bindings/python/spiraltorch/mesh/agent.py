@@ -3,21 +3,21 @@
 from __future__ import annotations
 
 import contextlib
-import enum
 import math
 import numbers
 import operator
 import os
+import threading
 import time
 import typing
-import warnings
 import weakref
 
 from .. import _engine
+from .._core.errors import warn_caller
 from .._core.exports import set_module
 from ._carrier import Carrier
 from ._layout import Layout
-from ._links import Links, Status, status_of
+from ._links import UNRELATED, Links, Status, status_of
 from ._websockets import Access, Certificate
 from ._weights import Weights
 from .keys import Key
@@ -25,9 +25,10 @@ from .keys import Key
 __all__ = ["Agent", "Neighbour", "UnevenFinishWarning"]
 
 _FINEST, _FAREWELL = 1e-8, 2.0  # of tolerances, some units of 2^-32; seconds that a settled agent stays for those who do not know yet
-_UNEQUAL_PACES = 3.0  # the ratio from which agents without a share warn
-_MAX_CLOCK_LAG = 1 / 256  # in settle, as a fraction of the agent's age
-_clock = time.monotonic  # for paces, and the ages of models
+_MAX_CLOCK_LAG = 1 / 256  # while waiting or settling, as a fraction of the agent's age
+_SHORTEST_PAUSE, _LONGEST_PAUSE = 0.001, 0.05  # seconds between the exchanges of a wait
+_clock = time.monotonic  # for waits, and the ages of models
+_agents: list[weakref.ref[Agent]] = []  # of this process; threads may copy and append to a list without a lock
 
 
 class UnevenFinishWarning(UserWarning):
@@ -35,10 +36,6 @@ class UnevenFinishWarning(UserWarning):
 
 
 set_module("spiraltorch.mesh", UnevenFinishWarning)
-
-
-class _Joins(enum.Enum):
-    IF_RESTARTED = None  # the default, which means the same as None
 
 
 class Neighbour(typing.NamedTuple):
@@ -60,7 +57,8 @@ def _number(given: int, name: str) -> int:
     return operator.index(given)
 
 
-def _close(carrier: Carrier, process: int) -> None:
+def _close(carrier: Carrier, process: int, entry: weakref.ref[Agent]) -> None:
+    _agents.remove(entry)
     if os.getpid() == process:  # a forked child, such as a loader's worker, has none of libzmq's threads
         carrier.close()
 
@@ -77,62 +75,74 @@ class Agent:
     listen: an address to listen on, such as "tcp://127.0.0.1:7003", or a list of them. One may be "ws://..." or "wss://...", for browser
         tabs. With the port "*", ``addresses`` gives the chosen port. With None, the agent makes only outgoing connections.
     neighbours: the addresses to connect to. Only one side of a link needs to list the other. With `key`, a dict from address to public key.
-    key: the file with this agent's secret key. Required for addresses outside this machine.
+    key: the file with this agent's secret key. Required for addresses outside this machine. By default, the agent uses the file mesh.key
+        in the SpiralTorch home, which it creates if necessary, and admits only agents that have the same file. False uses no key, so every
+        account on this machine can read and change the model. That suits containers, tunnels and examples/mesh_agent.c.
     allowed: the public keys of other agents that may connect. Each is a 40-character string, or a file of such keys. The first
         caller with another key causes a RejectedKeyWarning.
     run: identifies the training run. Agents with a different value are rejected.
     part: the fraction of the parameters in each message. Below 1, those that differ most are sent.
     damping: below 1, each model is only pulled toward nearby models, and the models stay different.
-    joins: True starts from the parameters of the first neighbor, and False never does. By default, or with None, the agent adopts a
-        neighbor's parameters, with a RuntimeWarning, if that neighbor has trained, uses neither `take_back` nor `damping`, and either knew
-        its id before a restart or was restarted itself.
-    patience: the seconds after which a silent neighbor times out. It rejoins with its next message.
+    joins: True starts from the parameters and the progress of the first neighbor. False keeps this agent's parameters, and averages them
+        with any others. By default, a neighbor is rejected if the two started from weights that differ by over 1% and either has trained.
+        With the same initial weights, the agent adopts a model that has had over twice its own updates. It also adopts a neighbor's trained
+        model and progress, with a RuntimeWarning, if that neighbor knew its id before a restart or was restarted itself. By default, no
+        model is adopted from an agent with `take_back` or `damping`.
+    patience: the seconds after which a silent neighbor times out, and the longest wait for one that makes no progress. It rejoins with its
+        next message.
     take_back: undo the contribution of a neighbor that times out. Use this to average fixed values, not to train models.
-    share: this agent's weight in the joint objective, such as its number of examples. Give it to all agents. Local changes are then scaled
-        down so that a fast agent does not outweigh a slow one, and learning follows the slowest. All must also stop at the same time; see
-        `settle`.
+    share: the optimizer steps in one of this agent's epochs, such as len(loader). Neighbors keep their `progress`, steps / share, in step,
+        so this is also the agent's weight in the joint objective. An agent that trains needs it, or waits=False.
+    waits: False never waits, so a faster agent's data weighs more. Without `share`, nobody waits for this agent either.
     topos: a zspace.Topos that bounds each local change, except to running statistics. A change that is not finite is then discarded
         instead of raising. No tensor may have more than its `max_volume` elements.
     origins: the websites whose pages may connect over WebSockets, such as ["http://127.0.0.1:8400"]. Required with such an address.
-    tokens: the file of `make_token`. WebSocket callers must present one of its tokens. Required outside this machine, and with `key`.
+    tokens: the file of `make_token`. WebSocket callers must present one of its tokens. Required, except on the loopback with
+        key=False.
     certificate: for "wss://", a PEM file with the certificate chain and its private key, a pair of such files, or an ssl.SSLContext.
 
-    Raises ValueError or TypeError for an invalid argument, OSError if an address is in use, and ImportError if pyzmq is not installed, or
-    websockets is needed and not installed.
+    Raises ValueError or TypeError for an invalid argument, OSError if an address is in use or the default key cannot be created, and
+    ImportError if pyzmq is not installed, or websockets is needed and not installed.
     """
 
     def __init__(self, model: object, id: int, listen: str | typing.Iterable[str] | None = None,
-                 neighbours: typing.Iterable[str] | typing.Mapping[str, Key] = (), *, key: Key | None = None,
+                 neighbours: typing.Iterable[str] | typing.Mapping[str, Key] = (), *, key: Key | typing.Literal[False] | None = None,
                  allowed: Key | typing.Iterable[Key] = (), run: int = 0, part: float = 1.0, damping: float = 1.0,
-                 joins: bool | _Joins | None = _Joins.IF_RESTARTED, patience: float = 60.0, take_back: bool = False,
-                 share: float | None = None, topos: typing.Any = None, origins: str | typing.Iterable[str] | None = None,
+                 joins: bool | None = None, patience: float = 60.0, take_back: bool = False, share: float | None = None,
+                 waits: bool = True, topos: typing.Any = None, origins: str | typing.Iterable[str] | None = None,
                  tokens: Key | None = None, certificate: Certificate | None = None) -> None:
         if not patience > 0:
             raise ValueError(f"patience: {patience}; give seconds above 0")
         if share is not None and not (isinstance(share, numbers.Real) and 1e-30 <= float(share) <= 1e30):
-            raise ValueError(f"share: {share!r}; give a positive number, such as this agent's number of examples")
+            raise ValueError(f"share: {share!r}; give a positive number, such as len(loader)")
         if origins is not None and part < 1:
             raise ValueError(f"part: {part}; browser tabs exchange all values, so leave it out with a WebSocket address")
         if topos is not None and not hasattr(topos, "_held"):
             raise TypeError(f"topos: expected a spiraltorch.zspace.Topos, but got {type(topos).__name__}")
-        for name, flag in (("joins", joins), ("take_back", take_back)):
-            if isinstance(flag, (str, bytes)):  # only a warning, because earlier releases accepted any object
-                warnings.warn(f"{name}: the string {flag!r} counts as {bool(flag)}; pass True or False", RuntimeWarning, stacklevel=2)
-        self.id, self._weights, self._has_share = _number(id, "id"), Weights(model), share is not None
+        for name, flag in (("joins", joins), ("take_back", take_back), ("waits", waits)):
+            if isinstance(flag, (str, bytes)):
+                raise TypeError(f"{name}: {flag!r} is a string; give True or False")
+        if not (key is None or key is False or isinstance(key, (str, bytes, os.PathLike))):
+            raise TypeError(f"key: {key!r}; give the file of a secret key, None for this account's own, or False for no key")
+        self.id, self._weights, self._run = _number(id, "id"), Weights(model), _number(run, "run")
         self._warned: set[str] = set()
-        self._created = time.monotonic()
-        rejoins = joins is None or joins is _Joins.IF_RESTARTED
+        self._created, self._process = time.monotonic(), os.getpid()
+        self._thread: threading.Thread | None = None  # of the latest step
+        patience, always_averages = min(patience, 1e9), joins is not None and not joins
         buffers = self._weights.read(self._weights.tensors())
         with self._naming(buffers):
-            self._core = _engine.agent_create(self._weights.describe(), buffers, self.id, _number(run, "run"), damping, part,
-                                              not rejoins and bool(joins), rejoins, take_back, float(share or 0), topos and topos._held)
+            self._core = _engine.agent_create(self._weights.describe(), buffers, self.id, self._run, damping, part, bool(joins),
+                                              joins is None, always_averages, take_back, float(share or 0), patience, not waits,
+                                              topos and topos._held)
         dialled = neighbours if isinstance(neighbours, typing.Mapping) else dict.fromkeys(
             [neighbours] if isinstance(neighbours, str) else neighbours)
         carrier = Carrier(listen, dialled, key, [allowed] if isinstance(allowed, (str, os.PathLike)) else allowed,
                           status_of(self._core).largest, Access(origins, tokens, certificate))
-        self._end = weakref.finalize(self, _close, carrier, os.getpid())
+        entry = weakref.ref(self)
+        _agents.append(entry)
+        self._end = weakref.finalize(self, _close, carrier, self._process, entry)
         layout = Layout(self._weights.shapes) if self._weights.has_names else None
-        self._links = Links(self._core, self.id, self._weights.checksum, carrier, min(patience, 1e9), take_back, layout)
+        self._links = Links(self._core, self.id, self._weights.checksum, carrier, patience, take_back, layout)
         self._links.greet()
 
     @property
@@ -146,14 +156,18 @@ class Agent:
         return list(self._links.carrier.addresses)
 
     @property
-    def scale(self) -> float:
-        """The factor by which `share` currently multiplies local changes, at most 1."""
-        return status_of(self._core).scale
+    def progress(self) -> float:
+        """The steps so far divided by `share`, which counts epochs if that is len(loader).
+
+        An agent that joins or was restarted takes over its neighbor's progress during its first training step, so its loop can resume
+        there. While an agent does not train, its progress follows that of its neighbors.
+        """
+        return status_of(self._core).progress
 
     @property
     def neighbours(self) -> list[Neighbour]:
         """The currently connected neighbors."""
-        return [Neighbour(link.id, link.exchanges, link.residual) for link in status_of(self._core).links.values()]
+        return [Neighbour(link.id, link.exchanges, link.residual) for link in status_of(self._core).accepted]
 
     @property
     def refused(self) -> int:
@@ -166,20 +180,26 @@ class Agent:
             yield
         except _engine.Error as error:
             raise ValueError(f"model: {self._weights.name_of_worst(buffers) or error}. Nothing was shared") from None
+        except ValueError as error:
+            if not str(error).startswith("sharing.share: is 0"):
+                raise
+            raise ValueError("share: is missing, but the model has changed. Give Agent the optimizer steps of one epoch, such as "
+                             "share=len(loader), so that agents keep in step. Or give waits=False, and a faster agent's data weighs "
+                             "more") from None
 
-    def _warn_once(self, topic: str, text: str, stacklevel: int = 4, category: type[Warning] = RuntimeWarning) -> None:
+    def _warn_once(self, topic: str, text: str, category: type[Warning] = RuntimeWarning) -> None:
         if topic not in self._warned:
             self._warned.add(topic)
-            warnings.warn(f"agent {self.id} {text}", category, stacklevel=stacklevel)
+            warn_caller(f"agent {self.id} {text}", category)
 
     @contextlib.contextmanager
     def _stepping(self, updates: int, checks_frozen: bool = False) -> typing.Iterator[None]:
         """Add the model's changes to the agent's value on entry, and write that value to the model on exit."""
         if not self._end.alive:
             raise ValueError("the agent is closed")
-        tensors = self._weights.tensors()
+        self._thread, tensors = threading.current_thread(), self._weights.tensors()
         for name in self._weights.thaw(tensors, lambda index: _engine.agent_wants(self._core, index), checks_frozen):
-            self._warn_once(f"frozen {name}", f"and a neighbor differ in {name!r}, which holds no floats and stays local", 5)
+            self._warn_once(f"frozen {name}", f"and a neighbor differ in {name!r}, which holds no floats and stays local")
         buffers = self._weights.read(tensors)
         with self._naming(buffers):
             _engine.agent_begin_step(self._core, buffers, updates, _clock())
@@ -193,27 +213,65 @@ class Agent:
         if status.has_rejoined:
             self._warn_once("rejoined", "was restarted, and has adopted a neighbor's model (or it is new, and that neighbor was "
                             "restarted); give joins=False to average its own instead")
-        for link in status.links.values():
-            slower, faster = sorted((status.pace, link.pace))
-            if link.has_share and not self._has_share:
-                self._warn_once("share", f"has no `share`, unlike agent {link.id}, so its changes are not scaled; give one to all agents")
-            elif not self._has_share and faster > _UNEQUAL_PACES * slower > 0:
-                self._warn_once("share", f"makes {status.pace:.3g} updates per second and agent {link.id} makes {link.pace:.3g}, so the "
-                                "faster one's data weighs more; give all agents `share`, such as their numbers of examples")
+
+    def _check_admitted(self, status: Status) -> None:
+        """Raise if this agent was rejected as a newcomer, and no other neighbor can bring it a model after a restart."""
+        if status.is_rejected and not self._links.expects_someone():
+            other = next(link.id for link in status.links.values() if link.is_refused)
+            raise ConnectionError(f"agent {self.id}: agent {other} {UNRELATED}")
+
+    def _takes_turns(self) -> bool:
+        """Return whether this thread may also have to step another agent of this mesh, which would stand still during a wait."""
+        mesh = self._process, self._run, self._weights.count
+        others = (each for entry in _agents.copy() if (each := entry()) is not None and each.id != self.id)
+        return any((each._process, each._run, each._weights.count) == mesh and each._thread in (None, self._thread) for each in others)
 
     def step(self, updates: int = 1) -> None:
-        """Apply received updates to the model, and send the local changes. Call it after each optimizer step. It never blocks.
+        """Apply received updates to the model, and send the local changes. Call it after each optimizer step.
 
-        updates: the number of optimizer steps since the last call, which gives the agent's pace.
+        It waits, and keeps exchanging, while this agent is about two exchanges ahead of a neighbor. The first training step also waits for
+        the neighbors to answer, and for a first caller. No wait outlasts `patience` without progress. Agents of one mesh that are stepped
+        by the same thread never wait.
 
-        Raises ValueError if a parameter is not finite or too large. Nothing is sent in that case, and training can continue once the
-        parameter is fixed.
+        updates: the number of optimizer steps since the last call. With 0, the agent only relays, and holds up nobody.
+
+        Raises ValueError if a parameter is not finite or too large, or the agent trains with neither `share` nor waits=False. Nothing is
+        sent in that case, and training can continue once the parameter is fixed. Raises ConnectionError if the agent is new, and its
+        neighbor has another model or started from other weights.
         """
         if not hasattr(updates, "__index__") or not 0 <= operator.index(updates) < 1 << 63:
             raise ValueError(f"updates: {updates!r}; give the number of optimizer steps since the last call")
-        with self._stepping(updates):
-            self._links.exchange()
-        self._review(status_of(self._core))
+        began, is_done = time.monotonic(), False
+        _engine.agent_expect(self._core, self._links.expects_someone())
+        try:
+            while not is_done:
+                with self._stepping(updates):
+                    is_done = self._keep_in_step(began)
+                updates = 0
+        finally:
+            _engine.agent_end_wait(self._core)
+
+    def _keep_in_step(self, began: float) -> bool:
+        """Exchange once, and then until the wait is over or a new step must advance the clock. Returns whether the wait is over."""
+        links = self._links
+        step_ends = time.monotonic() + min(_MAX_CLOCK_LAG * (time.monotonic() - self._created), links.patience / 16)
+        if status_of(self._core).must_wait and self._takes_turns():
+            _engine.agent_end_wait(self._core)
+        while True:
+            links.exchange()
+            _engine.agent_expect(self._core, links.expects_someone())
+            status = status_of(self._core)
+            self._check_admitted(status)
+            self._review(status)
+            if not status.must_wait:
+                return True
+            if links.fatal and not any(link.exchanges for link in status.links.values()):
+                raise ConnectionError(f"agent {self.id}: {links.fatal}")
+            # Two agents that wait for a third answer each other at once, which must not keep a processor busy.
+            time.sleep(min(_SHORTEST_PAUSE + (links.now - began) / 4, _LONGEST_PAUSE))
+            links.carrier.wait(_LONGEST_PAUSE)
+            if time.monotonic() > step_ends:
+                return False
 
     def settle(self, tolerance: float = 1e-6, timeout: float | None = None) -> None:
         """Wait until all agents have called settle, and no parameter differs between neighbors by more than tolerance.
@@ -222,10 +280,10 @@ class Agent:
         afterward.
 
         If this agent or a neighbor stopped training while another went on, the first such call gives an UnevenFinishWarning. Unless their
-        data is IID, the model has then forgotten the data of the one that stopped. So train all agents until one deadline, with `share`
-        and a learning rate that decays toward it.
+        data is IID, the model has then forgotten the data of the one that stopped. So train all agents for the same number of
+        epochs, or until one deadline.
 
-        Raises TimeoutError after `timeout` seconds. Raises ConnectionError if a neighbor is rejected, or if all agents have joins=True.
+        Raises TimeoutError after `timeout` seconds. Raises ConnectionError if this agent is rejected, or if all agents have joins=True.
         """
         if not tolerance >= _FINEST:
             raise ValueError(f"tolerance: {tolerance}; give {_FINEST} at least, since numbers are multiples of 2^-32")
@@ -257,7 +315,8 @@ class Agent:
                 has_announced = True
             links.exchange()
             status = status_of(self._core)
-            others = status.links.values()
+            self._check_admitted(status)
+            others = status.accepted
             farewell = min(farewell, links.now + _FAREWELL) if status.is_settled else math.inf
             if status.is_settled and (links.now > farewell or all(other.is_settled for other in others)):
                 return has_announced, True
@@ -278,6 +337,7 @@ class Agent:
     def _report_missing(self) -> None:
         links = self._links
         missed = [f"agent {each} timed out" for each in sorted(links.lost)]
+        missed += [f"agent {link.id} started from other weights" for link in status_of(self._core).links.values() if link.is_refused]
         for address in links.unanswered:
             why = links.carrier.dialings[address].failure
             missed.append(f"no response from {address} (is it running, and are address and keys right?){why and ': ' + why}")
@@ -285,13 +345,13 @@ class Agent:
         if missed or not has_company:
             how = "has settled without some peers, whose models may differ" if has_company else "found no peers"
             no_caller = "it rejected a key that is not in `allowed`" if links.carrier.rejected_keys else "nobody has called"
-            warnings.warn(f"agent {self.id} {how}: {'; '.join(missed) or no_caller}", RuntimeWarning, stacklevel=3)
+            warn_caller(f"agent {self.id} {how}: {'; '.join(missed) or no_caller}", RuntimeWarning)
 
     def _report_uneven_finish(self) -> None:
         if status_of(self._core).has_uneven_finish:
             self._warn_once("uneven finish", "saw an agent stop training while another went on, so the model may have forgotten the data "
-                            "of the one that stopped. This is harmless with IID data. Otherwise, train all agents until one deadline, "
-                            "with `share` and a learning rate that decays toward it", category=UnevenFinishWarning)
+                            "of the one that stopped. This is harmless with IID data. Otherwise, train all agents for the same number "
+                            "of epochs, with share=len(loader)", UnevenFinishWarning)
 
     def close(self) -> None:
         """Close the connections. Each neighbor drops this agent after its `patience` has elapsed."""

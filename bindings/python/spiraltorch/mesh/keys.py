@@ -9,6 +9,8 @@ import ipaddress
 import os
 import re
 import secrets
+import sys
+import tempfile
 import typing
 
 __all__ = ["make_key", "make_token"]
@@ -17,6 +19,7 @@ Key = typing.Union[str, "os.PathLike[str]"]
 _Z85 = re.compile(r"[0-9a-zA-Z.\-:+=^!/*?&<>()\[\]{}@%$#]{40}")
 _SECRET = "secret "  # before a secret key, so that it is never taken for a public one, nor the other way round
 _LARGEST_FILE = 1 << 20
+OPEN_LOOPBACK = "key=False, which admits every account on this machine"
 
 
 def load_zmq() -> typing.Any:
@@ -27,7 +30,7 @@ def load_zmq() -> typing.Any:
 
 
 def is_loopback(host: str) -> bool:
-    """Return whether a host is a loopback IP address, which needs neither keys nor tokens."""
+    """Return whether a host is a loopback IP address."""
     try:
         return ipaddress.ip_address(host.strip("[]")).is_loopback
     except ValueError:
@@ -52,6 +55,42 @@ def make_key(path: Key) -> str:
                 file.write(text + "\n")
         undo.pop_all()
     return str(public)
+
+
+def _create_own_key(path: str) -> None:
+    """Create a secret key, unless another agent does so first. The file appears whole, and is never replaced."""
+    os.makedirs(os.path.dirname(path), 0o700, exist_ok=True)
+    descriptor, draft = tempfile.mkstemp(prefix="mesh.key.", dir=os.path.dirname(path))  # readable only by its owner
+    try:
+        with os.fdopen(descriptor, "wb") as file:
+            file.write(_SECRET.encode() + load_zmq().curve_keypair()[1] + b"\n")
+            file.flush()
+            os.fsync(descriptor)
+        with contextlib.suppress(FileExistsError):
+            os.link(draft, path)
+    finally:
+        os.unlink(draft)
+
+
+def own_key() -> bytes:
+    """Return the secret key in the SpiralTorch home, which all agents of this account share. It is created at its first use.
+
+    Raises OSError if it cannot be created, or another account could read it, and ValueError if it is damaged.
+    """
+    path = os.path.join(os.environ.get("SPIRALTORCH_HOME") or os.path.expanduser("~/.spiraltorch"), "mesh.key")
+    try:
+        if not os.path.exists(path):
+            _create_own_key(path)
+        status = os.stat(path)
+    except OSError as error:
+        raise OSError(error.errno, f"key: cannot create {path}: {error.strerror}; set SPIRALTORCH_HOME to a writable folder, or give "
+                      f"`key`, or {OPEN_LOOPBACK}") from None
+    if sys.platform != "win32" and (status.st_uid != os.geteuid() or status.st_mode & 0o077):
+        raise PermissionError(f"key: other accounts have access to {path}; delete it to get a new one, or give `key`, or {OPEN_LOOPBACK}")
+    try:
+        return secret_key(path)
+    except ValueError:
+        raise ValueError(f"key: {path} is damaged or unreadable; delete it to get a new one") from None
 
 
 def _lines(path: Key, name: str) -> list[str]:

@@ -90,8 +90,9 @@ static PyObject *create(PyObject *module, PyObject *arguments) {
     st_agent_options options;
     st_sharing_options sharing = {.struct_size = sizeof sharing};
     st_agent_options_init(&options, 0);
-    if (!PyArg_ParseTuple(arguments, "O!O!KKddpppdO", &PyList_Type, &arrays, &PyList_Type, &buffers, &id, &run, &options.damping,
-                          &options.part, &options.joins, &sharing.rejoins, &sharing.takes_back, &sharing.share, &topos))
+    if (!PyArg_ParseTuple(arguments, "O!O!KKddppppddpO", &PyList_Type, &arrays, &PyList_Type, &buffers, &id, &run, &options.damping,
+                          &options.part, &options.joins, &sharing.rejoins, &sharing.always_averages, &sharing.takes_back, &sharing.share,
+                          &sharing.patience, &sharing.never_waits, &topos))
         return NULL;
     options.id = id;
     options.run = run;
@@ -139,6 +140,18 @@ static PyObject *end_step(PyObject *module, PyObject *arguments) {
     const st_status status = open_buffers(held, buffers) ? st_agent_end_step(held->agent, held->data) : ST_E_ARGUMENT;
     close_buffers(held);
     return st_py_none_if_ok(module, status);
+}
+
+static PyObject *expect(PyObject *module, PyObject *arguments) {
+    st_agent *agent;
+    int expects;
+    if (!PyArg_ParseTuple(arguments, "O&p", read_agent, &agent, &expects)) return NULL;
+    return st_py_none_if_ok(module, st_agent_expect(agent, expects));
+}
+
+static PyObject *end_wait(PyObject *module, PyObject *handle) {
+    st_agent *agent;
+    return read_agent(handle, &agent) ? st_py_none_if_ok(module, st_agent_end_wait(agent)) : NULL;
 }
 
 static PyObject *wants(PyObject *module, PyObject *arguments) {
@@ -195,13 +208,14 @@ static PyObject *describe(PyObject *module, PyObject *handle) {
     for (int32_t i = 0; i < info.neighbours && links != NULL; i++) {
         st_neighbour_info link = {.struct_size = sizeof link};
         (void)st_agent_get_neighbour(agent, i, &link);
-        PyObject *one = Py_BuildValue("KOOLddO", (unsigned long long)link.id, flag(link.awaits), flag(link.is_settled),
-                                      (long long)link.exchanges, link.residual, link.pace, flag(link.has_share));
+        PyObject *one = Py_BuildValue("KOOLdO", (unsigned long long)link.id, flag(link.awaits), flag(link.is_settled),
+                                      (long long)link.exchanges, link.residual, flag(link.is_refused));
         if (one == NULL || PyList_SetItem(links, i, one) < 0) Py_CLEAR(links);
     }
     if (links == NULL) return NULL;
-    return Py_BuildValue("LOOOddON", (long long)st_agent_message_size(agent), flag(info.is_settled), flag(info.is_joining),
-                         flag(info.has_rejoined), info.pace, info.scale, flag(info.has_uneven_finish), links);
+    return Py_BuildValue("LOOOdOOON", (long long)st_agent_message_size(agent), flag(info.is_settled), flag(info.is_joining),
+                         flag(info.has_rejoined), info.progress, flag(info.must_wait), flag(info.is_rejected), flag(info.has_uneven_finish),
+                         links);
 }
 
 PyMethodDef st_py_agent_functions[] = {
@@ -210,6 +224,8 @@ PyMethodDef st_py_agent_functions[] = {
     {"agent_drop", drop, METH_VARARGS, "Ends a link."},
     {"agent_begin_step", begin_step, METH_VARARGS, "Add the local changes of the arrays."},
     {"agent_end_step", end_step, METH_VARARGS, "Write the agent's value to the arrays."},
+    {"agent_expect", expect, METH_VARARGS, "Say whether a neighbor without a link is still expected."},
+    {"agent_end_wait", end_wait, METH_O, "End the agent's wait for its neighbors."},
     {"agent_wants", wants, METH_VARARGS, "Return whether a frozen array differs from a neighbor's, or a neighbor needs it."},
     {"agent_write", write_message, METH_VARARGS, "Write the next message for a neighbor to a buffer, and return its size."},
     {"agent_read", read_message, METH_VARARGS, "Process a received message."},
