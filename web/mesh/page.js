@@ -5,7 +5,7 @@ import { accuracy, CLASSES, pointOf, POINTS, predict } from './classifier.js';
 const COLORS = [[11, 127, 138], [222, 122, 24], [134, 76, 191]], REACH = 2.2, CELLS = 56;
 const [form, canvas, status, warning, start, finish] = ['form', 'canvas', 'status', 'warning', 'start', 'finish'].map((id) => document.getElementById(id));
 const context = canvas.getContext('2d'), regions = new OffscreenCanvas(CELLS, CELLS);
-let worker;
+let worker, state;
 
 function drawRegions(model) {
     const image = new ImageData(CELLS, CELLS), at = (cell) => ((cell + 0.5) / CELLS * 2 - 1) * REACH;
@@ -39,22 +39,28 @@ function show({ data }) {
         warning.value = data.warning;
         return;
     }
-    if (!document.hidden || data.state === 'settled') draw(data.model);
+    if (data.state === 'training' && state !== 'training') warning.value = ''; // what kept it from connecting is over
+    state = data.state;
+    finish.disabled = state !== 'training';
+    if (!document.hidden || state === 'settled') draw(data.model);
     const measured = accuracy(data.model);
     status.value = `${data.state} · ${data.steps} steps · ${(100 * measured).toFixed(1)}% accuracy on all three classes`;
     dispatchEvent(new CustomEvent('report', { detail: { ...data, accuracy: measured } }));
+    worker.postMessage('drawn');
 }
 
 form.addEventListener('submit', (event) => {
     event.preventDefault();
+    if (worker) worker.onmessage = null;
     worker?.terminate();
     worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
     worker.onmessage = show;
     worker.postMessage({ address: form.elements.address.value, token: form.elements.token.value, label: Number(form.elements.label.value) });
-    warning.value = '';
+    warning.value = state = '';
     start.textContent = 'Restart';
-    finish.disabled = false;
+    finish.disabled = true;
 });
 finish.addEventListener('click', () => worker.postMessage('finish'));
-form.elements.label.addEventListener('change', () => worker || draw());
+form.elements.label.addEventListener('change', () => worker ? form.requestSubmit() : draw());
+start.disabled = false;
 draw();
