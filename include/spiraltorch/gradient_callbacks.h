@@ -41,18 +41,39 @@ ST_API st_value *st_value_callback(const st_callback *callback, int32_t input_co
 ST_API st_value *st_value_callback_output(st_value *node, int32_t number, st_value *result);
 
 /*
- * For gradient checkpointing: differentiates a scalar through only those values that are newer than `start`. Calls visit for each source,
- * which is an older value that they read and that requires a gradient. `gradient` is NULL if the source got none. No stored gradient
- * changes, and the hooks of sources do not run. If `propagates` is 0, it only lists the sources. Otherwise as st_value_differentiate.
+ * The next four functions serve gradient checkpointing.
+ *
+ * st_value_differentiate_since differentiates a scalar through only those values that are newer than `start`. It calls visit for each
+ * source, which is an older value that they read and that requires a gradient. `gradient` is NULL if the source got none. No stored
+ * gradient changes, and the hooks of sources do not run. Otherwise as st_value_differentiate.
  */
-ST_API st_status st_value_differentiate_since(st_value *value, const st_value *start, int32_t propagates,
+ST_API st_status st_value_differentiate_since(st_value *value, const st_value *start,
                                               st_status (*visit)(void *user, st_value *source, st_value *gradient), void *user);
 
+/* A value's place in the computation graph. Set struct_size before calling st_value_node. */
+typedef struct st_node_info {
+    uint32_t struct_size;
+    int32_t input_count;
+    int32_t output;        /* for a result of st_value_callback_output, its number; otherwise -1 */
+    const char *operation; /* its name; NULL for a leaf, or if a backward pass has freed it. Valid as long as the operation is */
+    uint64_t number;       /* increases in the order in which the values of a tape are created */
+    int64_t holders;       /* the references to the value, which include those of newer operations */
+    void *hook_user;       /* the `user` of its first hook, or NULL */
+} st_node_info;
+
 /*
- * Whether st_value_differentiate_since has listed sources through this value, with `propagates` 0. Once a callback node stands for that
- * part of the graph, gradients bypass the value. Returns 0 for NULL.
+ * st_value_node describes a value. Errors: ST_E_ARGUMENT. st_value_node_input returns an input of its operation, borrowed, or NULL if
+ * there is none with that number or if it gets no gradient. No backward pass may free the operation meanwhile.
  */
-ST_API int32_t st_value_is_checkpointed(const st_value *value);
+ST_API st_status st_value_node(const st_value *value, st_node_info *info);
+ST_API st_value *st_value_node_input(const st_value *value, int32_t input);
+
+/*
+ * Frees the operation of `value`, which keeps its elements, and passes its gradient unchanged to `original` from now on. That is an older
+ * value with the same shape, dtype and device. Both require a gradient, and no backward pass may be running through `value`. Errors:
+ * ST_E_ARGUMENT; nothing changes then.
+ */
+ST_API st_status st_value_redirect(st_value *value, st_value *original);
 
 /* Observes or replaces the gradient of a value. */
 typedef struct st_hook {

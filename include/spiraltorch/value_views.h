@@ -54,6 +54,9 @@ typedef struct st_storage_info {
     int64_t bytes;
     int64_t offset;   /* in bytes, from `first` to the value's first element */
     uint64_t version; /* increases with each write that is announced, as by st_value_changed */
+    uint64_t written; /* the same, but also with writes through st_value_data; 0 unless a view has ever shared the memory */
+    int64_t sharers;  /* the values that have the memory, plus 1 if a gradient or the caller has it too */
+    int32_t is_lent;  /* the caller may write to the memory without announcing it */
 } st_storage_info;
 
 /* Describes the memory behind a value. Errors: ST_E_ARGUMENT. */

@@ -4,7 +4,7 @@ import re
 
 from project_paths import ROOT
 
-# Functions that make no value, and those that test_shared_values.c, test_shared_tape.c and test_primitives.c cover.
+# Functions that make no value, and those that test_shared_values.c, test_shared_tape.c, test_graph_nodes.c and test_primitives.c cover.
 NO_OPERATIONS = {"st_value_hold", "st_value_release", "st_value_backward", "st_value_backward_from", "st_value_read", "st_value_gradient",
                  "st_value_number", "st_value_wants_gradient", "st_value_is_leaf", "st_value_want_gradient", "st_value_forget_gradient",
                  "st_value_set_gradient", "st_value_changed", "st_value_view", "st_value_lend", "st_value_share_gradient",
@@ -14,7 +14,7 @@ NO_OPERATIONS = {"st_value_hold", "st_value_release", "st_value_backward", "st_v
                  "st_value_map_into", "st_value_put_into", "st_value_nonzero", "st_value_searchsorted",
                  "st_value_differentiate_since", "st_value_add_gradient", "st_value_device", "st_value_data", "st_value_set_data",
                  "st_value_assign_gradient", "st_value_fingerprint", "st_value_upload", "st_value_cache_tokens",
-                 "st_value_quantile_indices", "st_value_quantile_between", "st_value_is_checkpointed"}
+                 "st_value_quantile_indices", "st_value_quantile_between", "st_value_node", "st_value_node_input", "st_value_redirect"}
 
 
 def operations():

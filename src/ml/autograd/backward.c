@@ -151,7 +151,7 @@ st_status st_value_add_gradient(st_value *value, st_value *gradient) {
                           .has_passed_hooks = 1});
 }
 
-st_status st_value_differentiate_since(st_value *value, const st_value *start, int32_t propagates,
+st_status st_value_differentiate_since(st_value *value, const st_value *start,
                                        st_status (*visit)(void *user, st_value *source, st_value *gradient), void *user) {
     ST_PLAIN_FLOATS;
     const st_status status = check_start(value, NULL);
@@ -163,12 +163,9 @@ st_status st_value_differentiate_since(st_value *value, const st_value *start, i
                           .records = mode->recording,
                           .retains = mode->recording || mode->retains,
                           .since = start->number,
-                          .is_unseeded = !propagates,
                           .visit = visit,
                           .user = user});
 }
-
-int32_t st_value_is_checkpointed(const st_value *value) { return value != NULL && value->is_checkpointed; }
 
 st_status st_value_differentiate(st_value *value, st_value *by, int32_t count, st_value *const *inputs, st_value **gradients) {
     ST_PLAIN_FLOATS;

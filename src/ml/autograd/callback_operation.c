@@ -165,6 +165,27 @@ void st_hooks_free(st_value *value) {
     }
 }
 
+/* ---- describing the graph --------------------------------------------------------------------------------------------- */
+
+st_status st_value_node(const st_value *value, st_node_info *info) {
+    if (value == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is NULL, or the result of a failed operation");
+    if (ST_CHECK_SIZE(st_node_info, info, "info") != ST_OK) return ST_E_ARGUMENT;
+    const st_operation *operation = value->has_history ? value->operation : NULL;
+    const st_hook_link *hooks = value->hooks;
+    info->input_count = operation != NULL ? value->input_count : 0;
+    info->output = operation == &output_operation ? value->params.callback_output.index : -1;
+    info->operation = operation != NULL ? operation->name : NULL;
+    info->number = value->number;
+    info->holders = value->holders;
+    info->hook_user = hooks != NULL ? hooks->hook.user : NULL;
+    return ST_OK;
+}
+
+st_value *st_value_node_input(const st_value *value, int32_t input) {
+    const int exists = value != NULL && value->has_history && input >= 0 && input < value->input_count;
+    return exists && st_tracks(value, input) ? value->inputs[input] : NULL;
+}
+
 /* ---- garbage collection ----------------------------------------------------------------------------------------------- */
 
 static int visit_users(const st_value *value, int (*visit)(void *user, void *argument), void *argument) {

@@ -191,12 +191,6 @@ static void find_needed(st_pass *pass) {
     }
 }
 
-/* Marks the values between a checkpoint's sources and its root, which the caller is about to bypass. */
-static void mark_checkpointed(const st_pass *pass) {
-    for (size_t i = 0; i < pass->count; i++)
-        if (pass->nodes[i].value->number >= pass->since) pass->nodes[i].value->is_checkpointed = 1;
-}
-
 /* ---- running ---------------------------------------------------------------------------------------------------------- */
 
 /* Releases what a node holds as soon as it has been visited, so that the rest of the pass can reuse the memory. */
@@ -223,10 +217,9 @@ st_status st_pass_run(st_pass *pass) {
 
     find_reached(pass);
     find_needed(pass);
-    if (!st_pass_failed(pass) && pass->nodes[0].is_needed && pass->is_unseeded) mark_checkpointed(pass);
 
     /* Node 0 is the root. After a failure, the remaining nodes are not visited, but must still be released. */
-    if (!st_pass_failed(pass) && pass->nodes[0].is_needed && !pass->is_unseeded) st_pass_seed(pass, &pass->nodes[0]);
+    if (!st_pass_failed(pass) && pass->nodes[0].is_needed) st_pass_seed(pass, &pass->nodes[0]);
     for (size_t i = 0; i < pass->count; i++) {
         st_node *node = &pass->nodes[pass->order[i]];
         leave(pass, node, node->is_needed && !st_pass_failed(pass) && pass->blamed == NULL && st_pass_visit(pass, node));

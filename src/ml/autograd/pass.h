@@ -48,7 +48,6 @@ struct st_pass {
     st_value **gradients; /* receives a reference for each input that the root depends on */
     int has_passed_hooks; /* the seed is a gradient that the root's hooks have seen */
     uint64_t since;       /* if not 0, the inputs are the values older than this, and `visit` receives their gradients */
-    int is_unseeded;      /* only find and visit the nodes */
     st_status (*visit)(void *user, st_value *source, st_value *gradient);
     void *user;
 

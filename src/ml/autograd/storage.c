@@ -236,7 +236,10 @@ st_status st_value_storage(const st_value *value, st_storage_info *info) {
     info->bytes = (int64_t)(storage != NULL ? storage->bytes : st_bytes_of(place));
     info->offset = (int64_t)((uintptr_t)st_elements_of(place) - (uintptr_t)info->first);
     info->version = st_version_of(place);
-    info->is_shared = is_foreign || value->gradient_of != NULL || (storage != NULL && storage->holders > 1);
+    info->written = storage != NULL ? storage->written : 0;
+    info->sharers = (storage != NULL ? storage->holders : 1) + (is_foreign || value->gradient_of != NULL);
+    info->is_lent = storage != NULL && storage->is_lent;
+    info->is_shared = info->sharers > 1;
     info->is_superseded = value->successor != NULL;
     return ST_OK;
 }

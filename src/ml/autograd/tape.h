@@ -101,9 +101,8 @@ struct st_value {
     int8_t keeps_weight; /* the record counts among the `keepers` of input 1 */
     int8_t was_variable;
     int8_t wants_gradient;
-    int8_t has_history;     /* the result of a recorded operation that requires a gradient */
-    int8_t is_checkpointed; /* see st_value_is_checkpointed */
-    void *kept;             /* data saved for the backward pass, in the tape's memory */
+    int8_t has_history; /* the result of a recorded operation that requires a gradient */
+    void *kept;         /* data saved for the backward pass, in the tape's memory */
     st_operation_params params;
 
     /* The elements (storage.h). */

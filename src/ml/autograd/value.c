@@ -5,6 +5,7 @@
 #include "autograd/pass.h"
 #include "autograd/storage.h"
 #include "base/fp_env.h"
+#include "spiraltorch/gradient_callbacks.h"
 
 /* ---- references ------------------------------------------------------------------------------------------------------- */
 
@@ -295,6 +296,28 @@ st_value *st_tape_use(st_tape *tape, st_value *parameter) {
     value->device = parameter->device;
     st_connect(value, &use_operation, 1, &parameter, st_call_of(tape)->mode.recording);
     return value;
+}
+
+st_status st_value_redirect(st_value *value, st_value *original) {
+    if (value == NULL || original == NULL || value->tape == NULL || original->tape == NULL || value->tape->graph != original->tape->graph)
+        return st_fail(ST_E_ARGUMENT, "value and original are not on one tape");
+    if (!value->wants_gradient || !original->wants_gradient || original->number >= value->number)
+        return st_fail(ST_E_ARGUMENT, "value and original must require a gradient, and original must be the older one");
+    if (value->tensor.dtype != original->tensor.dtype || value->device != original->device || !st_same_shape(value, original))
+        return st_fail(ST_E_ARGUMENT, "original has another shape, dtype or device than value");
+    if (value->pins > 1) return st_fail(ST_E_ARGUMENT, "a backward pass is running through value");
+
+    st_value_retain(original); /* the old record may have the only reference */
+    st_value *ended = NULL;
+    free_record(value, &ended);
+    free_values(ended);
+    st_connect(value, &use_operation, 1, &original, 1);
+    st_value_drop(original);
+    value->reads = ST_READS_SOME;
+    value->pins = 1;
+    value->is_spent = 0;
+    value->is_lasting = 1;
+    return ST_OK;
 }
 
 /* ---- reading ---------------------------------------------------------------------------------------------------------- */

@@ -139,11 +139,17 @@ def test_the_gradient_of_a_broadcast_is_not_summed_in_half_precision(device: str
     assert source.grad.tolist() == [2049]
 
 
-@pytest.mark.parametrize("name", COPIES)
-def test_an_expanded_tensor_gets_its_own_memory_on_the_gpu(device: str, name: str) -> None:
-    def write(x: Any, row: Any) -> None:
-        expanded = x[0].expand(2, 3)
-        COPIES[name](expanded, row)
-        x.add_(expanded)
+@pytest.mark.parametrize("name", FILLS)
+def test_a_fill_of_an_expanded_tensor_reaches_its_base(device: str, name: str) -> None:
+    assert_as_on_cpu(device, lambda x, value: FILLS[name](x[0].expand(2, 3), value), st.tensor(-2.7, dtype=st.float64), "float32")
 
-    assert_as_on_cpu(device, write, st.tensor(ROW, dtype=st.float64), "float32")
+
+@pytest.mark.parametrize("name", COPIES)
+def test_a_copy_that_view_made_and_its_source_follow_each_other(device: str, name: str) -> None:
+    def write(x: Any, row: Any) -> None:
+        copy = x.t().view(2, 3)
+        COPIES[name](copy, row)
+        x[0] *= 2
+        copy[:, 1:] += 1
+
+    assert_as_on_cpu(device, write, st.tensor([3.0, -2.0, 5.0], dtype=st.float64), "float32")

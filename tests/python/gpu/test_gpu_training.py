@@ -260,8 +260,15 @@ def test_a_checkpoint_waits_only_after_a_change_of_mode(device):
 
     loss = st.utils.checkpoint.checkpoint(model, x).sum()
     model.eval()
-    with pytest.warns(st.utils.checkpoint.CheckpointWarning, match="other numbers"):
+    with pytest.raises(RuntimeError, match="other numbers"):
         loss.backward()
+
+
+def test_a_tensor_inside_a_checkpoint_gets_its_gradient(device):
+    model, x, stored = nn.Sequential(nn.Linear(4, 4), nn.Tanh()).to(device), st.randn(8, 4).to(device), []
+    model[0].register_forward_hook(lambda module, args, output: stored.append(output))
+    result = st.utils.checkpoint.checkpoint(model, x)
+    assert st.autograd.grad(result.sum(), stored[0])[0].allclose(1 - result * result, atol=1e-5)
 
 
 def test_a_gradient_penalty_gives_zeros_before_a_relu(device):

@@ -261,27 +261,27 @@ def test_checkpointing_gives_the_same_gradients(use_reentrant):
         numpy.testing.assert_allclose(found, results[0], rtol=1e-11, atol=1e-14)
 
 
-def test_checkpointing_frees_activations_and_runs_hooks_once():
-    x, calls, activations = variable([1.0, 2.0]), [], []
+def test_checkpointing_runs_hooks_once_and_then_frees_them():
+    x, calls, hooks = variable([1.0, 2.0]), [], []
     y = x * 2
     y.register_hook(calls.append)
 
     def segment(a, *, scale):
         hidden = a * y
-        hidden.register_hook(hook := lambda g: None)
-        activations.append(weakref.ref(hook))
+        hidden.register_hook(hook := lambda g: calls.append(g))
+        hooks.append(weakref.ref(hook))
         return {"out": (hidden * hidden * scale, 7)}
 
     out, number = checkpoint(segment, x, scale=0.5)["out"]
-    assert number == 7 and activations[0]() is None
+    assert number == 7
     out.sum().backward()
-    assert x.grad.tolist() == [8.0, 64.0] and len(calls) == 1 and len(activations) == 2
+    assert x.grad.tolist() == [8.0, 64.0] and len(calls) == 2 and [each() for each in hooks] == [None, None]
 
 
 def test_checkpointing_detects_another_computation():
     x, weights = variable([1.0]), [variable([2.0]), variable([3.0])]
     with pytest.raises(RuntimeError, match="other tensors"):
-        checkpoint(lambda x: x * weights.pop(), x).backward()
+        checkpoint(lambda x: x * weights.pop(), x, determinism_check="none").backward()
     y = checkpoint(lambda x: x * x, x)
     with st.no_grad():
         x[0] = 4

@@ -94,14 +94,6 @@ def test_a_write_reaches_arrays_and_detached_tensors():
     numpy.testing.assert_allclose(x.grad.numpy(), 2 * numpy.exp([1.0, 2.0]), rtol=1e-6)
 
 
-def test_an_expanded_tensor_gets_its_own_memory_before_an_assignment():
-    x = st.tensor([1.0, 2.0], requires_grad=True)
-    wide = x._expand((2, 2))
-    wide._store_result(wide * st.tensor([[1.0], [3.0]]))
-    wide.sum().backward()
-    assert wide.tolist() == [[1.0, 2.0], [3.0, 6.0]] and x.tolist() == [1.0, 2.0] and x.grad.tolist() == [4.0, 4.0]
-
-
 @pytest.mark.parametrize("call, error, message", [
     (lambda x: x._as_strided((3,), (2,), 2), ValueError, "outside"), (lambda x: x._as_strided((2,), (-1,), 0), ValueError, "outside"),
     (lambda x: x._as_strided((3, 3), (2**62, 2**62), 0), ValueError, "outside"), (lambda x: x._expand((2, 4)), ValueError, "broadcast"),

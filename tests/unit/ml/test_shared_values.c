@@ -252,9 +252,6 @@ static void test_zero_derivatives_give_zeros(void **state) {
     st_value *total = st_value_sum(slope, ST_ALL_AXES);
     assert_int_equal(st_value_differentiate(total, NULL, 1, &x, &curvature), ST_OK);
     assert_memory_equal(read_floats(curvature), ((float[]){0, 0}), 2 * sizeof(float));
-
-    assert_false(st_value_is_checkpointed(y));
-    assert_false(st_value_is_checkpointed(NULL));
     end(tape, 6, (st_value *[]){x, y, loss, slope, total, curvature});
 }
 

@@ -25,6 +25,10 @@ class ArgumentError(ValueError, RuntimeError):
     """An argument has an invalid value or shape."""
 
 
+class OverlapError(ArgumentError):
+    """A write would give several values to elements that share memory."""
+
+
 class DtypeError(TypeError, RuntimeError):
     """An operator does not support a tensor's dtype or kind."""
 

@@ -10,8 +10,6 @@ import weakref
 
 from .._core.exports import set_module
 from .ops import Tensor
-from .recomputation import is_inner_tensor, note_hook, warn_of_inner_tensor
-
 
 _Table = typing.OrderedDict[int, typing.Callable[..., typing.Any]]  # unlike a plain dict, it can be weakly referenced
 _ids = itertools.count()
@@ -67,22 +65,33 @@ class Hooks:
         self.on_gradient: _Table = collections.OrderedDict()
         self.after_accumulation: _Table = collections.OrderedDict()
         self.tensor: typing.Callable[[], Tensor | None] = lambda: None
-        self.is_cut_off = False  # registered inside a checkpoint's first call, whose graph sees only the uses outside it
+        self.twin: Hooks | None = None  # those of the same tensor in a checkpoint's second call
+        self.is_replaced = False  # these are such a twin
 
     def __call__(self, gradient: Tensor | None) -> Tensor | None:
         """Return the gradient after all hooks. None means that the gradient has been accumulated in a leaf."""
-        x = self.tensor()
+        if self.is_replaced:
+            return gradient
         if gradient is None:
+            x = self.tensor()
             for hook in list(self.after_accumulation.values()) if x is not None else ():
                 hook(x)
             return None
-        if self.is_cut_off:
-            warn_of_inner_tensor("register_hook" if self.on_gradient else "retain_grad")
         for hook in list(self.on_gradient.values()):
             gradient = _replacement(gradient, hook(gradient))
+        self._retain(gradient)
+        return gradient
+
+    def _retain(self, gradient: Tensor) -> None:
+        x = self.tensor()
         if x is not None and x._st_retaining is self:
             x._st_retained = gradient.clone() if x._st_retained is None else x._st_retained + gradient
-        return gradient
+        if self.twin is not None:
+            self.twin._retain(gradient)
+
+    def replace_twin(self, twin: Hooks) -> None:
+        """Run instead of `twin`, which would see only a part of the gradient. If its tensor retains the gradient, it gets the whole."""
+        self.twin, twin.is_replaced = twin, True
 
 
 def _replacement(gradient: Tensor, found: object) -> Tensor:
@@ -99,12 +108,9 @@ def hooks_of(x: Tensor, method: str) -> Hooks:
     """Return the hooks of a tensor. Raises RuntimeError, which names the method, if it does not require a gradient."""
     if not x.requires_grad:
         raise RuntimeError(f"{method}: the tensor does not require a gradient; call requires_grad_() first")
-    if is_inner_tensor(x):
-        warn_of_inner_tensor(method)
 
     hooks = typing.cast(Hooks, x._hooks(Hooks))
     hooks.tensor = weakref.ref(x)
-    note_hook(x, hooks)
     return hooks
 
 

@@ -273,21 +273,34 @@ def _set_by_gpu_mask(x: Tensor, index: object, value: object) -> bool:
     return True
 
 
+def _distinct_positions(x: Tensor, advanced: _Advanced) -> _Advanced:
+    """For an expanded tensor, return the indices for all axes of ``views.distinct(x)`` that select the elements of ``x[advanced]``."""
+    found = {}
+    for axis, (size, stride) in enumerate(zip(x._shape, x._strides, strict=True)):
+        positions = to_device(ops._wrap(numpy.arange(size if stride else 1)), x._device)
+        grid = positions.reshape(-1, *[1] * (len(x._shape) - axis - 1))._expand(x._shape)
+        found[axis] = _engine.take(*_adjacent(grid, advanced))
+    return found
+
+
 def put(x: Tensor, index: object, value: object, kind: int) -> None:
     """Combine `value` with ``x[index]`` in place, by the engine's reduction `kind`. Autograd tracks the write."""
     is_fill = kind == _SET and (not isinstance(value, complex) or x.dtype.is_complex)
-    if is_fill and isinstance(index, Tensor) and isinstance(value, (int, float, complex)) and _is_mask_of(x, index):
+    if is_fill and isinstance(index, Tensor) and isinstance(value, (int, float, complex)) and _is_mask_of(x, index) \
+            and not x._overlaps:
         _engine.map_into(x, _WHERE, index, _engine.full((), x._code, value), x)
         return
     if kind == _SET and not x.is_cpu and _set_by_gpu_mask(x, index, value):
         return
     basic, advanced = _parse(x, index)
     target = region(x, basic)
-    if target._overlaps and kind == _SET and not advanced and not getattr(value, "ndim", isinstance(value, (list, tuple, range))):
-        target = region(target, tuple(_ALL if stride else slice(1) for stride in target._strides))  # one number fills the base
-    elif target._overlaps:  # an expanded tensor first gets memory of its own
-        x._unshare()
-        target = region(x, basic)
+    if target._overlaps and advanced:
+        target, advanced = views.distinct(target), _distinct_positions(target, advanced)
+    elif target._overlaps and kind == _SET:
+        if value is target:
+            return
+        if not getattr(value, "ndim", isinstance(value, (list, tuple, range))):  # one number fills the base
+            target = views.distinct(target)
     if advanced:
         axes = len(target._shape) - len(advanced) + max(len(each._shape) for each in advanced.values())
         _engine.put(*_adjacent(target, advanced), _as_value(x, value, axes), kind, True)

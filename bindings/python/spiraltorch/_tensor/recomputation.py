@@ -1,31 +1,22 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""What hooks and modules tell ``utils.checkpoint``, so that it can warn where running a function twice gives wrong gradients."""
+"""What modules and nested checkpoints tell ``utils.checkpoint`` about a call of its function."""
 from __future__ import annotations
 
 import contextlib
 import threading
 import typing
 
-from .._core.errors import warn_caller
-from .._core.exports import set_module
-from .._core.untracked import GradientWarning
-
 if typing.TYPE_CHECKING:
-    from .hooks import Hooks
-    from .tensor import Tensor
+    from .._engine import Value
 
 mode_changes = 0  # how often ``Module.train`` has set the mode of any module
-
-
-class CheckpointWarning(GradientWarning):
-    """A gradient is missing, incomplete or wrong, because ``checkpoint`` computes it from a second call of the function."""
 
 
 class Run:
     """What happened during one call of a checkpointed function."""
 
     def __init__(self) -> None:
-        self.hooked: list[tuple[Tensor, Hooks]] = []  # one entry for each register_hook or retain_grad on an intermediate result
+        self.nested: dict[int, tuple[Value, int]] = {}  # the arguments of note_nested, by the key of the node
         self.is_repeatable = True
 
 
@@ -47,10 +38,10 @@ def observe_run() -> typing.Iterator[Run]:
         _thread.runs = outer
 
 
-def note_hook(x: Tensor, hooks: Hooks) -> None:
-    """Report that the program asks for the gradient of `x`."""
-    for run in () if x.is_leaf else _thread.runs:
-        run.hooked.append((x, hooks))
+def note_nested(node: Value, source_count: int) -> None:
+    """Report a checkpoint that has survivors or hooks. A second call could not restore those, so an outer checkpoint keeps its node."""
+    for run in _thread.runs[-1:]:
+        run.nested[node._key] = node, source_count
 
 
 def note_iteration() -> None:
@@ -63,17 +54,3 @@ def note_mode_change() -> None:
     """Report that a module may have switched between training and evaluation."""
     global mode_changes
     mode_changes += 1
-
-
-def is_inner_tensor(x: Tensor) -> bool:
-    """Return whether gradients bypass `x`. A lazy module creates its parameters in a first call, but later calls do reach them."""
-    return x._is_checkpointed and not x._is_parameter
-
-
-def warn_of_inner_tensor(method: str) -> None:
-    """Warn that a tensor of a checkpoint's first call does not get the gradient that `method` asks for."""
-    warn_caller(f"{method}: the tensor was computed inside checkpoint, so it gets no gradient through the checkpoint's result; "
-                "use that result instead, or run this part of the model without checkpoint", CheckpointWarning)
-
-
-set_module("spiraltorch.utils.checkpoint", CheckpointWarning)

@@ -4,6 +4,7 @@
  *
  * An exception stays set in the thread's state while the failed pass unwinds, and is then the one that `backward` raises.
  */
+#include "arrays/arrays.h"
 #include "common/grad_mode.h"
 #include "tensor/value_object.h"
 #include "tensor/values.h"
@@ -110,6 +111,51 @@ PyObject *st_py_value_output(PyObject *self, PyObject *arguments) {
 
 /* ---- gradient checkpointing ------------------------------------------------------------------------------------------- */
 
+/* Returns a Value that stands for a borrowed value itself, even after a write has outdated it. */
+static PyObject *graph_node_for(st_py_state *state, st_value *value) {
+    st_value_hold(value);
+    PyObject *made = st_py_wrap_as(state->value, state, value);
+    if (made != NULL) st_py_own(made)->is_graph_node = 1;
+    return made;
+}
+
+static int read_node(PyObject *self, st_node_info *info) {
+    *info = (st_node_info){.struct_size = sizeof *info};
+    return st_py_check(st_py_own(self)->state, st_value_node(st_py_own(self)->value, info));
+}
+
+PyObject *st_py_value_node(PyObject *self, PyObject *unused) {
+    const st_py_value *object = st_py_own(self);
+    st_node_info info;
+    int64_t shape[ST_TENSOR_AXES];
+    (void)unused;
+    PyObject *inputs = read_node(self, &info) == 0 ? PyList_New(0) : NULL;
+    for (int32_t i = 0; inputs != NULL && i < info.input_count; i++) {
+        st_value *input = st_value_node_input(object->value, i);
+        if (input != NULL && st_py_append(inputs, graph_node_for(object->state, input)) < 0) Py_CLEAR(inputs);
+    }
+    if (inputs == NULL) return NULL;
+
+    for (int32_t axis = 0; axis < object->axes; axis++) shape[axis] = object->sizes[axis];
+    PyObject *hooks = info.hook_user != NULL ? ((const st_py_loan *)info.hook_user)->object : Py_None;
+    return Py_BuildValue("K(ziiN)NO", (unsigned long long)info.number, info.operation, info.output, object->dtype,
+                         st_py_shape_tuple(object->axes, shape), inputs, hooks);
+}
+
+PyObject *st_py_value_key(PyObject *self, void *unused) { return (void)unused, PyLong_FromVoidPtr(st_py_own(self)->value); }
+
+PyObject *st_py_value_holders(PyObject *self, void *unused) {
+    st_node_info info;
+    (void)unused;
+    return read_node(self, &info) < 0 ? NULL : PyLong_FromLongLong(info.holders);
+}
+
+PyObject *st_py_value_redirect(PyObject *self, PyObject *other) {
+    st_py_state *state = st_py_own(self)->state;
+    st_value *original = st_py_value_argument(state, other, "original");
+    return original == NULL || st_py_check(state, st_value_redirect(st_py_own(self)->value, original)) < 0 ? NULL : Py_NewRef(Py_None);
+}
+
 typedef struct source_list {
     st_py_state *state;
     PyObject *list;
@@ -118,31 +164,19 @@ typedef struct source_list {
 static st_status append_source(void *user, st_value *source, st_value *gradient) {
     const source_list *sources = user;
     const python_call call = enter(0);
-    PyObject *tensor = tensor_for(sources->state, source), *found = tensor != NULL ? tensor_for(sources->state, gradient) : NULL;
-    PyObject *item = Py_BuildValue("KNN", (unsigned long long)(uintptr_t)source, tensor, found);
+    PyObject *item = Py_BuildValue("KN", (unsigned long long)(uintptr_t)source, tensor_for(sources->state, gradient));
     return leave(sources->state, call, st_py_append(sources->list, item));
 }
 
-PyObject *st_py_value_differentiate_since(PyObject *self, PyObject *arguments) {
+PyObject *st_py_value_differentiate_since(PyObject *self, PyObject *start) {
     source_list sources = {.state = st_py_own(self)->state};
     st_py_call call;
-    PyObject *start;
-    int propagates;
-    if (!PyArg_ParseTuple(arguments, "O!p:_differentiate_since", sources.state->value, &start, &propagates) ||
-        (sources.list = PyList_New(0)) == NULL)
-        return NULL;
-    st_value *const values[] = {st_py_own(self)->value, st_py_own(start)->value};
-    st_py_begin(&call, sources.state, 2, values, propagates && sources.state->has_long_calls ? INT64_MAX : 0); /* the tape exists */
+    st_value *const values[] = {st_py_own(self)->value, st_py_value_argument(sources.state, start, "start")};
+    if (values[1] == NULL || (sources.list = PyList_New(0)) == NULL) return NULL;
+    st_py_begin(&call, sources.state, 2, values, sources.state->has_long_calls ? INT64_MAX : 0); /* the tape exists */
     st_tape_set_retaining(call.tape, 0);
-    if (st_py_end_with(&call, st_value_differentiate_since(values[0], values[1], propagates, append_source, &sources)) < 0)
-        Py_CLEAR(sources.list);
+    if (st_py_end_with(&call, st_value_differentiate_since(values[0], values[1], append_source, &sources)) < 0) Py_CLEAR(sources.list);
     return sources.list;
-}
-
-PyObject *st_py_value_is_checkpointed(PyObject *self, void *unused) {
-    const st_value *value = st_py_current(st_py_own(self));
-    (void)unused;
-    return value == NULL ? NULL : PyBool_FromLong(st_value_is_checkpointed(value));
 }
 
 /* ---- hooks ------------------------------------------------------------------------------------------------------------ */

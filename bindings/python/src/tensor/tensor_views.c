@@ -11,14 +11,13 @@
 
 /* ---- keeping views current -------------------------------------------------------------------------------------------- */
 
-static st_storage_info storage_of(const st_value *value) {
+st_storage_info st_py_storage_info(const st_value *value) {
     st_storage_info info = {.struct_size = sizeof info};
     st_value_storage(value, &info);
     return info;
 }
 
-/* Gives a tensor another value on the same memory, and takes the caller's reference to it. */
-static void rebind(st_py_value *object, st_value *value) {
+void st_py_rebind(st_py_value *object, st_value *value) {
     st_value *before = object->value;
     object->value = value;
     object->hooks = NULL;
@@ -27,21 +26,20 @@ static void rebind(st_py_value *object, st_value *value) {
 }
 
 st_value *st_py_refresh(st_py_value *object) {
+    if (object->is_graph_node) return object->value;
     if (object->is_meta) {
         st_py_raise_error(object->state, ST_E_DEVICE, "a tensor on the meta device has no elements; load or allocate them first", NULL);
         return NULL;
     }
+    if (object->link != NULL && st_py_follow_source(object) < 0) return NULL;
     st_value *base = object->base != NULL ? st_py_current(object->base) : object->value;
     if (base == NULL) return NULL;
-    if ((object->base != NULL && object->generation != object->base->generation) || storage_of(object->value).is_superseded) {
+    if ((object->base != NULL && object->generation != object->base->generation) || st_py_storage_info(object->value).is_superseded) {
         st_value *derived = st_value_rebase(object->value, base);
         if (st_py_check(object->state, st_tape_status(object->state->tape)) < 0) return NULL;
-        rebind(object, derived);
+        st_py_rebind(object, derived);
     }
-    if (object->watch != NULL)
-        st_py_note_read(object);
-    else
-        object->checked = object->state->writes;
+    if (object->link == NULL) object->checked = object->state->writes;
     return object->value;
 }
 
@@ -52,13 +50,13 @@ st_value *st_py_value_argument(const st_py_state *state, PyObject *object, const
 }
 
 int st_py_share_storage(const st_py_value *a, const st_py_value *b) {
-    const void *first = storage_of(a->value).first;
-    return first != NULL && first == storage_of(b->value).first;
+    const void *first = st_py_storage_info(a->value).first;
+    return first != NULL && first == st_py_storage_info(b->value).first;
 }
 
 PyObject *st_py_link_view(PyObject *result, PyObject *source) {
     st_py_value *view = st_py_own(result), *parent = st_py_own(source), *base = parent->base != NULL ? parent->base : parent;
-    if (result != NULL && (parent->is_copy || parent->watch != NULL) && st_py_share_storage(view, parent)) st_py_share_watch(view, parent);
+    if (result != NULL && parent->link != NULL && st_py_share_storage(view, parent)) st_py_share_link(view, parent);
     /* A view made under no_grad is like a detached tensor, unless there is no graph to detach it from. */
     if (result == NULL || (!st_py_records() && st_value_wants_gradient(parent->value)) || !st_py_share_storage(view, base)) return result;
     view->base = st_py_own(Py_NewRef((PyObject *)base));
@@ -131,6 +129,7 @@ PyObject *st_py_value_reinterpret(PyObject *self, PyObject *kind) {
     const st_dtype dtype = st_py_dtype_of(kind);
     st_value *x = dtype != 0 ? begin_view(&call, self) : NULL;
     PyObject *result = x != NULL ? st_py_finish(&call, st_value_reinterpret(x, dtype)) : NULL;
+    if (result != NULL) st_py_share_link(st_py_own(result), st_py_own(self));
     return real_part_of(dtype) == real_part_of(st_py_own(self)->dtype) ? st_py_link_view(result, self) : result;
 }
 
@@ -141,14 +140,13 @@ static void become(st_py_value *object, st_value *value) {
     PyObject *base = (PyObject *)object->base, *keeper = object->keeper;
     object->base = NULL;
     object->keeper = NULL;
-    rebind(object, value);
+    st_py_rebind(object, value);
     st_py_describe(object);
     Py_XDECREF(base);
     Py_XDECREF(keeper);
 }
 
-/* The tensor whose value a write to `target` replaces. A base that has moved to other memory no longer counts. */
-static st_py_value *root_of(st_py_value *target) {
+st_py_value *st_py_root_of(st_py_value *target) {
     if (target->base != NULL && !st_py_share_storage(target, target->base)) Py_CLEAR(target->base);
     return target->base != NULL ? target->base : target;
 }
@@ -161,8 +159,9 @@ static int overlaps(const st_py_value *object) {
 
 /* Returns whether a write is recorded, or -1 with an exception. */
 static int check_write(st_py_value *target, int source_requires_grad) {
-    st_py_value *root = root_of(target);
+    st_py_value *root = st_py_root_of(target);
     if (st_py_current(root) == NULL || st_py_current(target) == NULL) return -1;
+    if (target->link != NULL && st_py_prepare_write(target) < 0) return -1;
     if (!st_py_records()) return 0;
     if (!st_value_wants_gradient(root->value)) return source_requires_grad;
     if (!st_value_is_leaf(root->value)) return 1;
@@ -173,7 +172,10 @@ static int check_write(st_py_value *target, int source_requires_grad) {
 
 int st_py_write_is_recorded(st_py_state *state, PyObject *target, int source_requires_grad) {
     if (st_py_value_argument(state, target, "out") == NULL) return -1;
-    return overlaps(st_py_own(target)) ? 1 : check_write(st_py_own(target), source_requires_grad);
+    if (!overlaps(st_py_own(target))) return check_write(st_py_own(target), source_requires_grad);
+    st_py_tensor_error("OverlapError", "more than one element of the written-to tensor refers to a single memory location, as after "
+                                       "expand; clone() the tensor first");
+    return -1;
 }
 
 /* Hooks stay with the value from before a write, but retain_grad applies to the tensor, which must therefore register it again. */
@@ -183,8 +185,7 @@ static int renew_retention(st_py_value *object) {
     return result != NULL ? 0 : -1;
 }
 
-/* The caller holds source and places. */
-static int store(st_py_value *target, st_value *source, st_value *places, int64_t count) {
+int st_py_write_elements(st_py_value *target, st_value *source, st_value *places, int64_t count) {
     st_py_call call;
     const int is_recorded = check_write(target, st_value_wants_gradient(source));
     if (is_recorded < 0) return -1;
@@ -197,26 +198,15 @@ static int store(st_py_value *target, st_value *source, st_value *places, int64_
     const int loses_hooks = is_recorded && root->hooks != NULL;
     if (is_recorded) target->state->writes++;
     if (is_recorded && status == ST_OK)
-        rebind(root, result);
+        st_py_rebind(root, result);
     else
         st_value_release(result);
     Py_INCREF((PyObject *)root);
-    const int outcome = st_py_end_with(&call, status) < 0 || (loses_hooks && renew_retention(root) < 0) ? -1 : 0;
+    int outcome = st_py_end_with(&call, status);
+    if (outcome == 0) outcome = is_recorded ? st_py_write_back(root, 1) : st_py_note_write(target);
+    if (outcome == 0 && loses_hooks) outcome = renew_retention(root);
     Py_DECREF((PyObject *)root);
     return outcome;
-}
-
-/* Moves a tensor to a contiguous copy of its own, which keeps its gradient. */
-static int unshare_memory(st_py_value *object) {
-    st_py_call call;
-    st_value *x = begin_view(&call, (PyObject *)object);
-    if (x == NULL) return -1;
-    st_tape_set_recording(call.tape, 1);
-    st_value *copy = st_value_to(x, st_value_device(x));
-    if (st_py_end(&call, copy) < 0) return -1;
-    become(object, copy);
-    object->is_copy = 1;
-    return 0;
 }
 
 /* Whether a result can simply take the place of a tensor's value, because nothing else has the memory of either. */
@@ -228,21 +218,18 @@ static int can_replace(const st_py_value *target, const st_value *result) {
     if (dtype != target->dtype || view.dimensions != target->axes) return 0;
     for (int32_t axis = 0; axis < target->axes; axis++)
         if (view.extents[axis] != target->sizes[axis] || view.strides[axis] * st_tensor_dtype_size(dtype) != target->steps[axis]) return 0;
-    return !storage_of(target->value).is_shared && !storage_of(result).is_shared;
+    return !st_py_storage_info(target->value).is_shared && !st_py_storage_info(result).is_shared;
 }
 
 int st_py_assign(st_py_state *state, PyObject *target, st_value *result) {
     st_py_value *object = st_py_own(target);
-    int outcome = st_py_value_argument(state, target, "out") == NULL ? -1 : 0;
-    const int is_variable = st_value_wants_gradient(object->value) && st_value_is_leaf(object->value);
-    if (outcome == 0 && overlaps(object) && !is_variable) outcome = unshare_memory(object);
-    if (outcome == 0) outcome = check_write(object, st_value_wants_gradient(result));
+    int outcome = st_py_write_is_recorded(state, target, st_value_wants_gradient(result));
     if (outcome > 0 && can_replace(object, result)) {
         const int loses_hooks = object->hooks != NULL;
         become(object, result);
         return loses_hooks ? renew_retention(object) : 0;
     }
-    if (outcome >= 0) outcome = store(object, result, NULL, object->count);
+    if (outcome >= 0) outcome = st_py_write_elements(object, result, NULL, object->count);
     st_value_release(result);
     return outcome;
 }
@@ -251,7 +238,7 @@ PyObject *st_py_value_assign(PyObject *self, PyObject *result) {
     st_py_state *state = st_py_own(self)->state;
     st_value *value = st_py_value_argument(state, result, "result");
     st_value_hold(value);
-    if (value == NULL || st_py_assign(state, self, value) < 0 || st_py_note_write(st_py_own(self)) < 0) return NULL;
+    if (value == NULL || st_py_assign(state, self, value) < 0) return NULL;
     return Py_NewRef(self);
 }
 
@@ -263,10 +250,10 @@ PyObject *st_py_value_store(PyObject *self, PyObject *const *arguments, Py_ssize
         return NULL;
     st_value_hold(source);
     st_value_hold(places);
-    const int outcome = store(target, source, places, places != NULL ? st_py_own(arguments[1])->count : target->count);
+    const int outcome = st_py_write_elements(target, source, places, places != NULL ? st_py_own(arguments[1])->count : target->count);
     st_value_release(source);
     st_value_release(places);
-    return outcome < 0 || st_py_note_write(target) < 0 ? NULL : Py_NewRef(Py_None);
+    return outcome < 0 ? NULL : Py_NewRef(Py_None);
 }
 
 PyObject *st_py_value_become(PyObject *self, PyObject *other) {
@@ -276,18 +263,13 @@ PyObject *st_py_value_become(PyObject *self, PyObject *other) {
     st_py_value *object = st_py_own(self), *base = st_py_own(other)->base;
     const uint64_t generation = st_py_own(other)->generation;
     st_value_hold(value);
-    st_py_note_replacement(object, st_py_own(other));
     become(object, value);
     if (base != NULL && base != object && object->base == NULL) { /* as for row.t_(): it stays a view of the same tensor */
         object->base = st_py_own(Py_NewRef((PyObject *)base));
         object->generation = generation;
     }
+    st_py_take_link(object, st_py_own(other));
     Py_RETURN_NONE;
-}
-
-PyObject *st_py_value_unshare(PyObject *self, PyObject *unused) {
-    (void)unused;
-    return unshare_memory(st_py_own(self)) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
 PyObject *st_py_value_overlaps(PyObject *self, void *unused) {

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 
 from ..._core.errors import DtypeError
+from .. import views
 from ..ops import Tensor
 from .joining import stack
 from .primitives import COMPLEX, elementwise, float_dtype
@@ -29,7 +30,7 @@ def view_as_complex(x: Tensor) -> Tensor:
     if x._kind not in _WHOLES or x._shape[-1:] != (2,):
         raise DtypeError(f"view_as_complex: needs float32 or float64 with a last axis of size 2, not {x.dtype} of shape {x._shape}")
     is_paired = x._strides[-1] == 1 and not any(stride % 2 for stride in (*x._strides[:-1], x._storage_offset))
-    return (x if is_paired else x.clone())._reinterpret(_WHOLES[x._kind])
+    return (x if is_paired else views.dense(x))._reinterpret(_WHOLES[x._kind])
 
 
 @op(method=False)

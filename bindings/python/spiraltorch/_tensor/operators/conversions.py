@@ -183,7 +183,7 @@ def copy_(x: Tensor, source: object, non_blocking: bool = False) -> Tensor:
 @op(function=False)
 def fill_(x: Tensor, value: Operand) -> Tensor:
     """Fill this tensor with `value`, and return it."""
-    if type(value) not in (int, float) or x._overlaps or not _overwrite(x, value):
+    if type(value) not in (int, float) or not _overwrite(x, value):
         indexing.write(x, (), value)
     return x
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import typing
 
 from ..._core.placement import downloaded
+from .. import views
 from ..ops import Tensor
 from . import complex_numbers, shapes  # noqa: F401 - they declare the views
 from .table import FUNCTIONS, METHODS, op
@@ -35,7 +36,9 @@ def alias_copy(x: Tensor) -> Tensor:
 @op(function=False)
 def apply_(x: Tensor, callable: typing.Callable[[typing.Any], typing.Any]) -> Tensor:
     """Replace each element with the result of a Python function for it, and return this tensor. This is slow, and not differentiable."""
-    return map_(x, x, lambda value, _: callable(value))
+    elements = views.distinct(x) if x._overlaps else x
+    map_(elements, elements, lambda value, _: callable(value))
+    return x
 
 
 @op(function=False)

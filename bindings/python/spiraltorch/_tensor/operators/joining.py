@@ -10,6 +10,7 @@ import typing
 from ... import _engine
 from ..._core.dtypes import bool_
 from ..._core.errors import ArgumentError
+from .. import views
 from ..ops import Tensor, _sizes
 from .primitives import Dims, Tensors, elementwise, integers, positions
 from .shapes import atleast_1d, atleast_2d, atleast_3d, meshgrid
@@ -242,13 +243,24 @@ def _triangle_mask(rows: int, columns: int, diagonal: int) -> Tensor:
     return ramp._unfold(0, columns, 1)._flip((0,))
 
 
-@op(inplace=True)
+def _zeroing(function: typing.Callable[..., Tensor]) -> typing.Callable[..., Tensor]:
+    """Declare an operator that sets some elements to 0. Its in-place form also takes an expanded tensor."""
+    def in_place(x: Tensor, /, *args: object, **keywords: object) -> Tensor:
+        if x._overlaps:
+            return views.fill_expanded(x, ~function(x.new_ones(x._shape[-2:], dtype=bool_), *args, **keywords), 0)
+        return x._assign(function(x, *args, **keywords))
+
+    in_place.__wrapped__ = function  # type: ignore[attr-defined]
+    return op(inplace=in_place)(function)
+
+
+@_zeroing
 def tril(x: Tensor, diagonal: int = 0) -> Tensor:
     """Return the lower triangle of the last two axes: elements above `diagonal` become 0."""
     return elementwise("where", _lower_triangle(x._shape, diagonal), x, False)
 
 
-@op(inplace=True)
+@_zeroing
 def triu(x: Tensor, diagonal: int = 0) -> Tensor:
     """Return the upper triangle of the last two axes: elements below `diagonal` become 0."""
     return elementwise("where", _lower_triangle(x._shape, diagonal - 1), False, x)

@@ -77,7 +77,11 @@ class Form:
             keywords[self.aliases[alias]] = keywords.pop(alias)
 
         result = self.__wrapped__(*args, **keywords)
-        return result if out is None else write_out(out, result)
+        if out is None:
+            return result
+        if self.name in ("zeros", "ones", "full") and getattr(out, "_overlaps", False) and out._shape == result._shape:
+            return out.fill_(result[(0,) * result.ndim])  # an expanded tensor can be filled, but not copied to
+        return write_out(out, result)
 
     def call_with_other_input(self, first: typing.Any, /, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         """Call a function whose first argument is not a tensor. An array becomes one, and some operators take numbers."""

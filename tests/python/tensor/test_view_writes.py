@@ -1,0 +1,228 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""A write through a view reaches its source, also if ``view`` had to copy or if elements share memory, or else it raises."""
+import gc
+import random
+import weakref
+
+import pytest
+
+numpy = pytest.importorskip("numpy")
+import spiraltorch as st  # noqa: E402
+from spiraltorch import nn  # noqa: E402
+
+pytestmark = pytest.mark.filterwarnings("error")
+
+NAMES = {"st": st, "nn": nn, "F": nn.functional, "numpy": numpy, "t": st.tensor}
+SETUP = "w = st.ones(2, 3); array = numpy.ones(3); p = st.ones(3, requires_grad=True); (p * 2).sum().backward(); h = p * -1"
+
+
+def run(statements):
+    names = dict(NAMES)
+    exec(f"{SETUP}\n{statements}", names)
+    return [names["w"].tolist(), names["array"].tolist(), names["p"].grad.tolist(), names["h"].tolist()]
+
+
+@pytest.mark.parametrize("statements", [
+    "w[0][1] = 5", "w[0][:] = 5", "w[0][[1]] = 5", "w[0][w[0] > 0] = 5", "w[:, 1].zero_()", "w[..., ::2].add_(1)", "w[None].zero_()",
+    "w.T[0] = 5", "w.detach().mul_(.5)", "w.detach().mul_(2).add_(1)", "w.detach()[0].fill_(2)", "w.data[0].zero_()", "w[0].data.zero_()",
+    "w[0].view(3, 1).zero_()", "w.diagonal().copy_(st.zeros(2))", "w.narrow(1, 0, 1).uniform_()", "w.chunk(2)[0].normal_()",
+    "w.unfold(1, 1, 1).zero_()", "w[0].clamp_(max=0)", "w[0].cumsum_(0)", "w[0].index_fill_(0, st.tensor([0]), 3)",
+    "w[0].masked_fill_(w[0] > 0, 2)", "st.add(w[1], 1, out=w[0])", "for row in w: row += 1", "row = w[0]; row[1] = 5",
+    "nn.init.constant_(w[:1], 2)", "nn.init.xavier_uniform_(w[:1])", "nn.init.orthogonal_(w[:1])", "nn.init.eye_(w[:1])",
+    "st.from_numpy(array).mul_(2)", "p.grad[0] = 7", "p.grad[:1].zero_()", "p.grad.view(1, 3).zero_()", "h[:1].add_(p[:1])",
+    "F.relu(h, inplace=True)", "nn.LeakyReLU(inplace=True)(h)", "F.relu(w[0].neg_().sub_(1), inplace=True)", "h += 1", "h += 1; h *= 2",
+    "w //= 2", "w **= 0.5; w -= 1", "F.batch_norm(st.eye(3), w[0], w[1], training=True)",
+])
+def test_a_write_takes_effect(statements):
+    assert run(statements) != run("")
+
+
+# ---- expand ---------------------------------------------------------------------------------------------------------------
+
+EXPANDED = "e = base.expand(2, 3); i = t([0, 2]); mask = t([[1, 0, 0], [0, 0, 1]]).bool(); rows = t([[10.0, 11, 12], [13, 14, 15]])\n"
+
+
+@pytest.mark.parametrize("statement, expected", [
+    ("e.fill_(7)", [7, 7, 7]), ("e.fill_(t(7.0))", [7, 7, 7]), ("e.zero_()", [0, 0, 0]), ("e[:, 0] = 7", [7, 2, 3]),
+    ("e[0] = rows[0]", [10, 11, 12]), ("e[0] += 1", [2, 3, 4]), ("e[:, i] = 7", [7, 2, 7]), ("e[:, i] = rows[:, :2]", [13, 2, 14]),
+    ("e[:, i] += 1", [2, 2, 4]), ("e[t([1])] = rows[:1]", [10, 11, 12]), ("e[mask] = 7", [7, 2, 7]), ("e[mask] = t([7.0, 8])", [7, 2, 8]),
+    ("e.masked_fill_(mask, 7)", [7, 2, 7]), ("e.masked_fill_(mask[0], t(7.0))", [7, 2, 3]), ("e.index_fill_(1, i, 7)", [7, 2, 7]),
+    ("e.index_fill_(0, t([1]), 7)", [7, 7, 7]), ("e.index_put_((t([0, 1]), t([0, 0])), t([7.0, 8]), accumulate=True)", [16, 2, 3]),
+    ("e.fill_diagonal_(7)", [7, 7, 3]), ("e.tril_()", [1, 0, 0]), ("e.triu_()", [0, 2, 3]), ("F.threshold(e, 2, 0, True)", [0, 0, 3]),
+    ("e.apply_(lambda value: 7)", [7, 7, 7]), ("e.copy_(e)", [1, 2, 3]), ("e[:0].add_(1)", [1, 2, 3]), ("nn.init.ones_(e)", [1, 1, 1]),
+    ("st.full((2, 3), 7.0, out=e)", [7, 7, 7]),
+])
+def test_writes_that_pytorch_accepts_reach_the_base_of_an_expanded_tensor(statement, expected):
+    names = {**NAMES, "base": st.tensor([1.0, 2, 3])}
+    exec(EXPANDED + statement, names)
+    assert names["base"].tolist() == expected and names["e"].tolist() == [expected] * 2
+
+
+@pytest.mark.parametrize("requires_grad", [False, True])
+@pytest.mark.parametrize("statement", [
+    "e += 1", "e[:, 1:].add_(10)", "e.data.mul_(2)", "e.copy_(rows)", "e.copy_(rows[0])", "e[:] = rows", "e[:, 0] = rows[:, 0]",
+    "e.relu_()", "F.leaky_relu(e, inplace=True)", "e.cumsum_(1)", "e.data.uniform_()", "e.data.normal_()", "e.masked_scatter_(mask, rows)",
+    "e.index_add_(1, i, rows[:, :2])", "e.scatter_(1, i[:, None], 7)", "e.put_(i, rows[0, :2])", "st.add(rows, 1, out=e)",
+    "e.view(6)[0] = 7", "base.unfold(0, 2, 1).view(4)[1] = 7", "e.view(6).view(2, 3).t().view(6).zero_()",
+])
+def test_other_writes_to_elements_that_share_memory_raise(statement, requires_grad):
+    base = st.tensor([1.0, 2, 3], requires_grad=requires_grad) * 1
+    with pytest.raises(RuntimeError, match=r"expand; clone\(\)"):
+        exec(EXPANDED + statement, {**NAMES, "base": base})
+    assert base.tolist() == [1, 2, 3]
+
+
+@pytest.mark.parametrize("statement, expected", [
+    ("e.fill_(w)", "w.expand(3)"), ("e.masked_fill_(mask[0], w)", "base.where(~mask[0], w)"),
+    ("e.index_fill_(0, t([0, 1]), w)", "w.expand(3)"), ("e[mask] = w * i", "st.stack([0 * w, base[1], 2 * w])"),
+])
+def test_gradients_of_writes_to_an_expanded_tensor(statement, expected):
+    gradients = []
+    for program in f"{statement}; result = e", f"result = ({expected}).expand(2, 3)":
+        x, w = st.tensor([1.0, 2, 3], requires_grad=True), st.tensor(5.0, requires_grad=True)
+        names = {**NAMES, "base": x * 2, "w": w}
+        exec(EXPANDED + program, names)
+        found = st.autograd.grad((names["result"] * names["rows"]).sum(), [x, w], materialize_grads=True)
+        gradients.append([each.tolist() for each in found])
+    assert gradients[0] == gradients[1]
+
+
+def test_meta_tensors_can_be_written_to():
+    x = st.empty(2, 3, device="meta")
+    assert st.add(x, 1, out=x) is x and nn.functional.relu(x, inplace=True) is x and x.masked_fill_(x > 0, 1) is x
+
+
+# ---- view -----------------------------------------------------------------------------------------------------------------
+
+
+def source_of(x, needs_copy):
+    """Return 2 * x.t(), with row-major strides, or with those that PyTorch gives it."""
+    return x.t() * 2 if needs_copy else (x * 2).t()
+
+
+@pytest.mark.parametrize("requires_grad", [False, True])
+@pytest.mark.parametrize("statements", [
+    "v[0] = 0", "v.zero_()", "v[1:3].add_(w[0, :2])", "v += 1; v *= w.view(6)", "v.relu_()", "v.data.neg_()", "v.detach()[2:].zero_()",
+    "y.t().view_as(st.ones(3, 2)).mul_(2)", "st.add(v.data, 1, out=v.data)", "with st.no_grad(): v[::2] = 7",
+    "v.unsqueeze_(0).mul_(3)", "u = y.t().view(3, 2); u.t_(); u[0] = w[1]", "v.view(st.int32).zero_()",
+    "y.t().data.view(st.uint8)[0].zero_()", "st.view_as_complex(y.t().view(3, 2)).mul_(2j)",
+    "F.batch_norm(st.eye(6), v.data, st.ones(6), training=True)", "F.batch_norm(st.eye(2), y.data[0], st.ones(2), training=True)",
+    "v.index_fill_(0, t([1]), 7)", "v[t([0, 4])] = w[0, :2]",
+    "y[0] = 7", "y *= w.t()", "y.data.mul_(3)", "with st.no_grad(): y.add_(1)", "part = v[2:]; y[1] = w[1, 1]; v = part",
+    "v = v.data; y += 1", "other = y.t().view(1, 6); other[0, 1] = w[0, 0]; y[0] += 1", "y = y.detach(); v.neg_()",
+    "y.t_(); v[0] = w[1, 1]", "y += 1; y = w", "y.data = w.data.t().clone(); v += 1", "v.data = w.data.flatten().clone(); y += 1",
+    "with st.no_grad(): u = y.t().view(6)\nu[0] = 7", "total = (v * v).sum(); y *= w.t(); v = v + total",
+    "array = y.data.numpy(); array[0] = 7; v[5] = 0", "p = nn.Parameter(st.ones(6)); p.data = v; p.data[0] = 7",
+    "p = nn.Parameter(v); p.grad = st.ones(6); y.data.add_(1); st.optim.SGD([p], 0.5).step()",
+])
+def test_a_copy_that_view_made_behaves_like_a_view(statements, requires_grad):
+    results = []
+    for needs_copy in True, False:
+        w = st.tensor([[1.0, -2, 3], [4, 5, -6]], requires_grad=requires_grad)
+        names = {**NAMES, "w": w, "y": source_of(w, needs_copy)}
+        exec(f"v = y.t().view(6)\n{statements}", names)
+        y, v = names["y"], names["v"]
+        loss = (y * y).sum() + (v * v * v).sum()
+        results.append([each.tolist() for each in (y, v, *(st.autograd.grad(loss, w) if loss.requires_grad else ()))])
+    assert results[0] == results[1]
+
+
+def random_writes(seed, needs_copy):
+    st.manual_seed(seed)
+    draw, w = random.Random(seed), st.randn(3, 4, dtype=st.float64, requires_grad=seed % 2 == 1)
+    base = w.t() * 2 if needs_copy else w * 2
+    source = base[:] if needs_copy else base.t()
+    held, total = [source, source.t().view(-1)], w.sum()
+    for _ in range(8):
+        x, operand, step = draw.choice(held), draw.choice([w[0, 1], 0.5]), draw.randrange(6)
+        if step == 0:
+            held.append(source.t().view(2, 6))
+        elif step == 1:
+            held.append(x[len(x) // 3:])
+        elif step == 2:
+            x *= operand
+        elif step == 3:
+            x[draw.randrange(len(x))] = operand
+        elif step == 4 and len(held) > 1:
+            held.pop()
+        else:
+            total = total + (x + 1).sin().sum()
+    total = total + sum(each.cos().sum() for each in held)
+    gradients = st.autograd.grad(total, [w, base]) if w.requires_grad else ()
+    gradients = [each.t() if each.shape != w.shape else each for each in gradients]
+    return st.cat([each.detach().flatten() for each in (*held, total, *gradients)])
+
+
+def test_random_writes():
+    assert [seed for seed in range(200) if not random_writes(seed, True).allclose(random_writes(seed, False))] == []
+
+
+def test_a_copy_of_a_copy_reaches_the_first_source():
+    x = st.arange(6.0).view(2, 3)
+    second = x.t().view(2, 3).t().view(6)
+    assert second.tolist() == [0, 4, 3, 2, 1, 5]
+    second[1] = 7
+    x[0, 0] = 8
+    assert x.tolist() == [[8, 1, 2], [3, 7, 5]] and second.tolist() == [8, 7, 3, 2, 1, 5]
+
+
+def test_a_copy_of_a_parameter_is_guarded_and_follows_its_steps():
+    weight = nn.Parameter(st.ones(2, 3))
+    flat, optimizer = weight.t().view(6), st.optim.SGD([weight], 0.25)
+    with pytest.raises(RuntimeError, match="view of a tensor that requires a gradient"):
+        flat[0] = 0
+    for _ in range(2):
+        optimizer.zero_grad()
+        (flat * flat).sum().backward()
+        optimizer.step()
+    assert flat.tolist() == [0.25] * 6
+
+
+@pytest.mark.parametrize("write, is_rejected", [
+    ("x.add_(1)", True), ("v.add_(1)", True), ("x.data.add_(1)", False), ("v.data.add_(1)", False)])
+def test_backward_rejects_the_same_writes_as_for_a_view(write, is_rejected):
+    x, w = st.ones(2, 3), st.ones((), requires_grad=True)
+    v = x.t().view(6)
+    losses = (x * w).sum(), (v * w).sum()
+    exec(write)
+    assert x.sum().item() == v.sum().item() == 12
+    for loss in losses:
+        if is_rejected:
+            with pytest.raises(RuntimeError, match="in place"):
+                loss.backward()
+        else:
+            assert st.autograd.grad(loss, w)[0].item() == 12
+
+
+@pytest.mark.parametrize("requires_grad", [False, True])
+def test_a_copy_lets_go_of_a_source_that_nothing_else_holds(requires_grad):
+    y = st.ones(2, 3, requires_grad=requires_grad) * 2
+    source, flat = weakref.ref(y), y.t().view(6)
+    flat.sum()
+    del y
+    assert source() is not None
+    flat.sum()
+    assert source() is None
+
+
+def test_a_source_that_holds_its_copy_is_collected():
+    x = st.ones(2, 3)
+    x.flat = x.t().view(6)
+    x.part = x.flat[1:]
+    source = weakref.ref(x)
+    del x
+    gc.collect()
+    assert source() is None
+
+
+def test_a_long_chain_of_copies():
+    x = st.ones(2, 2)
+    for _ in range(5000):
+        x = x.t().view(4).view(2, 2)
+    assert x.sum().item() == 4
+
+
+def test_reshape_stays_a_copy():
+    x = st.ones(2, 3)
+    x.t().reshape(6).zero_()
+    assert x.sum().item() == 6
