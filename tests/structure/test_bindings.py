@@ -39,7 +39,7 @@ NOT_BOUND = {
     r"st_wgpu_\w+": "a program's own WebGPU device, which Python has no handle of",
     r"st_device_record_verdict": "for the CLI's check; the table that tune() installs counts by itself",
     r"st_register_backend": "an executor of one's own is written in C",
-    r"st_context_set_table|st_survey_make_table|st_table_(read_text|merge|count|at|unknown|report|json|header|check_install|read_installed|remove_installed|installed_path)|st_choose(_midk)?":
+    r"st_context_set_table|st_survey_make_table|st_table_(read_text|merge|count|at|unknown|report|json|header|check_install|add_installed|read_installed|remove_installed|installed_path)|st_choose(_midk)?":
         "looking at tables: the program's work; tune() writes and installs them",
     r"st_race|st_race_most_measurements": "st_tuner_measure runs the race of a cell",
     r"st_rank_candidates|st_set_buffer_poisoning": "trying other plans: st_tuner_measure does",
@@ -63,6 +63,7 @@ NOT_BOUND = {
     r"st_learn(ed|ing)_\w+": "looking at what was learned: the program's work, spiraltorch rewrite",
     r"st_index_(search|refresh)": "short forms of st_index_search_with and st_index_refresh_with, which are called",
     r"st_nearest|st_sample|st_candidates": "short forms of st_nearest_with, st_sample_changed and st_candidates_changed, which are called",
+    r"st_(sparse_)?product_topk": "short forms of st_nearest_with and st_sparse_product_topk_with, which are called",
     r"st_nearest_(open|open_with|add|finish|close)": "a database in blocks: numpy.memmap is searched in place",
     r"st_nearest_metric_from_name": "one metric's number; the extension goes through all names",
     r"st_bilevel_\w+": "for models of C: spiraltorch.bilevel has the same methods for tensors and modules",

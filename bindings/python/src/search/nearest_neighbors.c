@@ -82,8 +82,6 @@ static st_status run(st_context *engine, const search *made, int64_t *indices, d
     if (made->device != NULL)
         return st_gpu_nearest(engine, made->device, &made->request, &made->options, made->queries.data, made->database.data, indices,
                               values, NULL);
-    if (is_product(made) && !made->search.is_given && !made->leave_out.is_given)
-        return st_product_topk(engine, &made->request, made->queries.data, made->database.data, made->options.bias, indices, values);
     return st_nearest_with(engine, &made->request, &made->options, made->queries.data, made->database.data, indices, values);
 }
 

@@ -62,10 +62,8 @@ static int run(st_py_state *state, const call *held, const st_rank_request *requ
     st_status status;
     if (request != NULL)
         status = st_sparse_rank(engine, request, first, held->values.buf, held->columns.buf);
-    else if (held->search.is_given || held->leave_out.is_given)
-        status = st_sparse_product_topk_with(engine, first, first + 1, k, threshold, &filters, held->values.buf, held->columns.buf);
     else
-        status = st_sparse_product_topk(engine, first, first + 1, k, threshold, held->values.buf, held->columns.buf);
+        status = st_sparse_product_topk_with(engine, first, first + 1, k, threshold, &filters, held->values.buf, held->columns.buf);
     return st_py_end_call(state, context, thread, status);
 }
 
