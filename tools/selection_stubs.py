@@ -52,7 +52,7 @@ def elementwise(dtype: str) -> list[Overload]:
 
 
 OVERLOADS: dict[str, list[Overload]] = {
-    "median": [({"x": "Value", "by": "None"}, "Any"), *reduction()],  # under PyTorch's semantics, that of a Tensor may be a pair
+    "median": [({"x": "Value", "by": "None"}, "Any"), *reduction()],  # that of a Tensor may be a pair
     "quantile": reduction(q="float"),
     **dict.fromkeys(("trimmed_mean", "mad", "iqr"), reduction()),
     **dict.fromkeys(("rolling_median", "rolling_quantile", "rolling_mad", "median_filter", "quantile_filter"), elementwise("Any")),

@@ -54,7 +54,7 @@ FALLBACKS = {
         lambda x: st.quantile(x, 0.5, 1, weights=x),
         lambda x: st.quantile(x, 0.5, 1, weights=x[0].cpu()),
         lambda x: st.quantile(x.half(), 0.5),
-        lambda x: st.median((x * 9).long()),
+        lambda x: st.median((x * 9).long(), method="higher"),
     ],
     '`trimmed_mean`, and any selection with `lengths` or `nan="error"`': [
         lambda x: st.trimmed_mean(x, 0.2),
@@ -71,11 +71,7 @@ FALLBACKS = {
         lambda x: st.rolling_median(x, 3),
         lambda x: st.stream_topk(iter(x), 2)[0],
     ],
-    "`poisson`, and `multinomial` of integer weights or with several draws without replacement from rows of fewer than 65,536 weights": [
-        st.poisson,
-        lambda x: st.multinomial((x * 9).long().repeat(1, 100), 1),
-        lambda x: st.multinomial(x.repeat(1, 100), 2),
-    ],
+    "`poisson`": [st.poisson],
     "recurrent layers, `Experts`, `soft_topk`, and `embedding_bag` with `max_norm`": [
         lambda x: nn.LSTM(8, 2).to(x.device)(x)[0],
         lambda x: nn.GRUCell(8, 2).to(x.device)(x),
@@ -92,7 +88,7 @@ FALLBACKS = {
         lambda x: step(st.optim.SparseAdam, x),
     ],
 }
-# Calls that download, but that released programs make under allow_fallback(False).
+# Calls that always download, also under allow_fallback(False).
 DOWNLOADS = {
     "mad": st.mad,
     "iqr": st.iqr,
@@ -105,7 +101,6 @@ DOWNLOADS = {
     "Gamma": lambda x: st.distributions.Gamma(x, x).cdf(x),
     "Beta": lambda x: st.distributions.Beta(x, x).sample(),
     "VonMises": lambda x: st.distributions.VonMises(x, x).sample(),
-    "Multinomial": lambda x: st.distributions.Multinomial(3, x).sample(),
     "get_total_norm": lambda x: nn.utils.get_total_norm(x.cpu().double().to(x.device)),
     "clip_grad_norm_": clipped_in_float64,
 }

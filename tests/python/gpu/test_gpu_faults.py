@@ -44,10 +44,10 @@ def test_indexing_still_wraps(device, x):
     assert x[computed(device, -1, -4)].tolist() == [4, 1]
 
 
-def test_gather_gives_zero_for_minus_one_and_rejects_less(device, x):
-    assert x.gather(0, computed(device, -1, 2)).tolist() == [0, 3]
+@pytest.mark.parametrize("index", [-1, -2])
+def test_gather_rejects_a_negative_index(device, x, index):
     with out_of_range():
-        x.gather(0, computed(device, -2)).tolist()
+        x.gather(0, computed(device, index, 2)).tolist()
 
 
 def test_another_thread_neither_gets_nor_takes_the_error(device, x):
@@ -101,7 +101,7 @@ def test_training_goes_on_after_a_bad_batch(device, x, set_to_none):
     optimizer = st.optim.Adam(model.parameters())
     for index in (5, 1, 2, -100, 3, 4):
         optimizer.zero_grad(set_to_none)
-        loss = F.cross_entropy(model(computed(device, 0, index)), computed(device, 0, 1))
+        loss = F.cross_entropy(model(computed(device, 0, index)), st.tensor([0, 1]).to(device))
         loss.backward()
         optimizer.step()
         with out_of_range() if index in (5, -100) else contextlib.nullcontext():

@@ -34,7 +34,7 @@ def on_both(device, function, x, waits=0):
         lambda x: x.median(0).values,
         lambda x: x.median(0).indices,
         lambda x: x.nanmedian(0).values,
-        lambda x: st.median(x, 0),
+        lambda x: st.median(x, 0).values,
         lambda x: st.midk(x, 2, 0).indices,
         lambda x: st.median(x, axis=1, keepdims=True, nan="omit"),
         lambda x: x.quantile(0.3, interpolation="higher", keepdim=True),
@@ -93,7 +93,7 @@ def test_quantiles_are_monotone(device):
 def test_a_call_may_name_the_device_of_its_tensor(device):
     x, short_name = data(3, 100), device.removesuffix(":0")
     for name in (device, short_name):
-        assert st.median(x.to(device), 1, device=name).tolist() == st.median(x, 1).tolist()
+        assert st.median(x.to(device), 1, device=name).values.tolist() == st.median(x, 1).values.tolist()
         assert st.topk(x.to(device), 2, device=name).indices.tolist() == st.topk(x, 2).indices.tolist()
 
 

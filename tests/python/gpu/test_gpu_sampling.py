@@ -5,6 +5,8 @@ import pytest
 
 numpy = pytest.importorskip("numpy")
 st = pytest.importorskip("spiraltorch")
+from stored_generators import pcg_generator  # noqa: E402
+
 counts = st.accelerator.counts
 
 
@@ -41,11 +43,11 @@ def test_float64_logits_are_downloaded_without_a_fallback(device):
     assert st.sample(logits.to(device), top_p=0.9, seed=1)[0].tolist() == st.sample(logits, top_p=0.9, seed=1)[0].tolist()
 
 
-def draws(*arguments):
+def draws(*arguments, is_stored=False):
     """Return a function that draws, and then shows the state of its generator."""
 
     def function(weights):
-        generator = st.Generator().manual_seed(4)
+        generator = pcg_generator() if is_stored else st.Generator().manual_seed(4)
         return st.multinomial(weights, *arguments, generator=generator), st.randint(1 << 20, (2,), generator=generator).to(weights.device)
 
     return function
@@ -53,25 +55,27 @@ def draws(*arguments):
 
 @pytest.mark.parametrize("arguments", [(1,), (2, True)])
 @pytest.mark.parametrize("length", [4096, 5003])
-def test_multinomial_downloads_sums_and_blocks(device, arguments, length):
-    assert downloaded(draws(*arguments), logits_of(6, length, 3).softmax(1), device) < 0.1
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_multinomial_downloads_sums_and_blocks(device, arguments, length, is_stored):
+    assert downloaded(draws(*arguments, is_stored=is_stored), logits_of(6, length, 3).softmax(1), device) < 0.1
 
 
-def test_multinomial_without_replacement(device):
+@pytest.mark.parametrize("is_stored", [False, True])
+def test_multinomial_without_replacement(device, is_stored):
     weights = logits_of(2, 70001, 8).softmax(1)  # so peaked that draws collide, and need more rounds
-    assert downloaded(draws(4), weights, device) < 0.3
+    assert downloaded(draws(4, is_stored=is_stored), weights, device) < 0.3
 
 
 def test_the_cpu_decides_a_draw_at_the_edge_of_an_index(device):
     weights = st.zeros(4, 640)
     weights[:, 100], weights[:, 600] = 0.5, 0.5
-    uniforms = numpy.random.default_rng(4).random(4)  # those of draws()
+    uniforms = numpy.random.default_rng(5).random(4)  # those of draws()
     weights[1, 100], weights[1, 600] = uniforms[1], 1 - uniforms[1]
-    assert 0.25 < downloaded(draws(1), weights, device) < 0.5
+    assert 0.25 < downloaded(draws(1, is_stored=True), weights, device) < 0.5
 
 
 def test_short_rows_are_no_fallback(device):
-    assert downloaded(draws(2), logits_of(3, 6, 1).exp(), device) >= 1
+    assert downloaded(draws(2, True), logits_of(3, 6, 1).exp(), device) >= 1
 
 
 @pytest.mark.parametrize("wrong", [-1, numpy.nan, numpy.inf])
