@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Numbers and CPU tensors of double precision that are written to a GPU tensor: nothing falls back, and the result is the CPU's."""
 
+import contextlib
 from collections.abc import Callable
 from typing import Any
 
@@ -67,6 +68,11 @@ def written(place: str, write: Write, value: Any, dtype: str, tracks: bool) -> l
     return [x.tolist(), *(None if each.grad is None else (each.grad.dtype, each.grad.tolist()) for each in leaves)]
 
 
+def refusal(is_expected: bool) -> Any:
+    """A write to a list of indices does not drop fractions or imaginary parts."""
+    return pytest.raises(TypeError, match="would lose its") if is_expected else contextlib.nullcontext()
+
+
 def assert_as_on_cpu(device: str, write: Write, value: Any, dtype: str) -> None:
     for tracks in (False, True) if "float" in dtype or "complex" in dtype else (False,):
         assert written(device, write, value, dtype, tracks) == written("cpu", write, value, dtype, tracks)
@@ -76,7 +82,8 @@ def assert_as_on_cpu(device: str, write: Write, value: Any, dtype: str) -> None:
 @pytest.mark.parametrize("name", FILLS)
 def test_a_single_value(device: str, name: str, dtype: str) -> None:
     for value in (-2.7, st.tensor(-2.7, dtype=st.float64)):
-        assert_as_on_cpu(device, FILLS[name], value, dtype)
+        with refusal(name == "list" and dtype == "int32" and isinstance(value, st.Tensor)):
+            assert_as_on_cpu(device, FILLS[name], value, dtype)
 
 
 @pytest.mark.filterwarnings("ignore:.*imaginary")
@@ -85,7 +92,9 @@ def test_a_single_value(device: str, name: str, dtype: str) -> None:
 def test_a_row(device: str, name: str, dtype: str) -> None:
     row = st.tensor(ROW, dtype=st.float64)
     for value in (row, row * (1 + 2j)):
-        assert_as_on_cpu(device, COPIES[name], value, dtype)
+        is_truncated = dtype != "complex64" and (value.is_complex() or "float" not in dtype)
+        with refusal(name == "rows" and is_truncated):
+            assert_as_on_cpu(device, COPIES[name], value, dtype)
 
 
 @pytest.mark.parametrize("dtype", ["float32", "float16", "int32"])

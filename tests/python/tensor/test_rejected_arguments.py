@@ -156,6 +156,11 @@ def test_a_fill_value_must_fit(fill, container, dtype, fitting, stored, beyond, 
         fill(st.ones(2, dtype=dtype), container(beyond))
 
 
+def test_integers_cannot_be_filled_with_nan():
+    with pytest.raises(OverflowError, match="nan does not fit"):
+        AT.clone().fill_(float("nan"))
+
+
 def test_a_negative_integer_wraps_around_once_in_uint8():
     x = st.zeros(2, dtype=st.uint8)
     assert x.masked_fill(MASK, -1).tolist() == x.index_fill(0, AT, st.tensor(-1)).tolist() == [255, 255]
@@ -183,7 +188,8 @@ def test_a_dtype_without_the_right_answer_is_refused(call):
     ("F.embedding_bag(AT[None], ~MASK[:, None], mode='max')", [[0]]),
     ("F.pairwise_distance(~MASK, MASK, 1, eps=0.5)", 1), ("F.margin_ranking_loss(~MASK, MASK, AT, reduction='none')", [0, 1]),
     ("F.l1_loss(~MASK, MASK, reduction='sum')", 2), ("st.cross(*st.eye(3).bool()[[1, 0]])", [0, 0, -1]),
-    ("F.gaussian_nll_loss(~MASK, MASK, MASK)", 0.5), ("st.addcmul(AT, AT, AT, value=1.5)", [0, 2]), ("AT.bincount(st.tensor([0.5 + 1j, 1.5]))", [0.5, 1.5]),
+    ("F.gaussian_nll_loss(~MASK, MASK, MASK)", 0.5), ("st.addcmul(AT, AT, AT, value=1.5)", [0, 2]),
+    ("AT.bincount(st.tensor([0.5 + 1j, 1.5]))", [0.5, 1.5]),
 ])
 def test_right_answers_stay(call, expected):
     assert eval(call).tolist() == expected

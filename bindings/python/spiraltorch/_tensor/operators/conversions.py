@@ -13,7 +13,7 @@ from ..._core.errors import ArgumentError
 from .. import indexing
 from ..fallback import to_device
 from ..ops import Tensor
-from .primitives import Operand, promoted
+from .primitives import Operand, check_fill_value, promoted
 from .table import op
 
 _COPY = _engine.ELEMENTWISE["copy"]
@@ -183,6 +183,8 @@ def copy_(x: Tensor, source: object, non_blocking: bool = False) -> Tensor:
 @op(function=False)
 def fill_(x: Tensor, value: Operand) -> Tensor:
     """Fill this tensor with `value`, and return it."""
+    if type(value) is float and "int" in x._kind:
+        check_fill_value(value, x.dtype)
     if type(value) not in (int, float) or not _overwrite(x, value):
         indexing.write(x, (), value)
     return x
