@@ -50,10 +50,7 @@ static int wants_transform(const fft_args *want) {
 
 /* ---- reading --------------------------------------------------------------------------------------------------------------- */
 
-/*
- * Prints a hint if the input has many very short rows. Audio is usually stored as frames x channels, so the default (last) axis would
- * transform across the channels instead of over time.
- */
+/* Many very short rows may be audio, stored as frames x channels, which the default axis transforms across the channels. */
 static void warn_of_channels(const st_signal *signal) {
     enum { FEW = 8, MANY = 256 };
     if (signal->dims == 2 && signal->along == 1 && signal->cols <= FEW && signal->outer >= MANY)
@@ -236,7 +233,8 @@ static int transform(const fft_args *want, st_signal *signal, st_context *contex
 
 static int execute(const fft_args *want) {
     st_input input;
-    st_signal signal = {.command = name, .quiet = want->quiet, .needs_even_rows = needs_all_rows(want) && (want->time || want->rate_text)};
+    st_signal signal = {.command = name, .quiet = want->quiet, .rate = want->rate_text ? want->rate : 0};
+    signal.needs_even_rows = needs_all_rows(want) && (want->time || want->rate_text);
     st_context *context = NULL;
     int status = read_signal(want, &input, &signal);
     if (status == ST_CLI_OK) status = create_context(want, &input, &context);

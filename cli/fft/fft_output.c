@@ -75,10 +75,7 @@ static void write_result(const void *of, int64_t line, int32_t column, char text
     }
 }
 
-/*
- * Formats one cell of the table of peaks. Seven significant digits are enough for a reader, and hide the rounding noise in the later
- * digits. --json prints full precision.
- */
+/* Formats one cell of the table of peaks. Seven significant digits hide the rounding noise; --json prints full precision. */
 static void write_peak(const void *of, int64_t line, int32_t column, char text[32]) {
     const results *all = of;
     const int64_t row = all->printed[line] / all->found->k;

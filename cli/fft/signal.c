@@ -66,10 +66,7 @@ int st_signal_settle(st_signal *signal, const char *name, int64_t axis) {
     return signal->cols > 0 ? ST_CLI_OK : st_cli_fail(signal->command, "%s has no numbers to transform", name);
 }
 
-/*
- * Reports an error for the first infinity in a block of text input, or the first NaN unless missing values are allowed. One such sample
- * would spoil every FFT result. Only text is checked: there it is usually an accident, whereas a binary array is a program's own output.
- */
+/* Rejects an infinity, or a NaN unless values may be missing. In text, unlike in an array, that is usually an accident. */
 static int check_finite(const st_signal *signal, const st_input *input, const st_input_block *block) {
     const double *numbers = block->elements;
     int64_t at = 0, line = 0, length = 0;

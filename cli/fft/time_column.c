@@ -157,7 +157,7 @@ static void note_assumptions(const st_signal *signal, const timeline *line, doub
 
 typedef struct usual_step {
     double step;    /* 0: no memory */
-    int is_regular; /* nine tenths are within 1 % of their median */
+    int is_regular; /* nine tenths are within 1 % of their median, or --rate confirms the short ones */
     int is_grid;    /* nine tenths are about a whole number of steps */
     int is_rounded; /* rows are even, and their times have too few digits to show it */
 } usual_step;
@@ -176,8 +176,11 @@ static int is_rounded(const timeline *line, const double *steps, double shortest
     return count >= 16 && digit < 0.85 && high - low <= 2 * digit; /* the mean is of rounded times, too */
 }
 
+/* Whether a step is that of the rate, in its unit of time or in thousandths, millionths and so on. */
+static int fits_rate(double step, double rate) { return rate > 0 && fabs(remainder(log(step * rate), log(1000))) < 0.005; }
+
 /* Where steps are about whole numbers of the short ones, the span tells these best, as times are rounded and months differ. */
-static usual_step find_step(const timeline *line) {
+static usual_step find_step(const timeline *line, double rate) {
     const size_t count = (size_t)line->column.times.count - 1;
     double *const steps = malloc(count * sizeof *steps), sum = 0, shorts = 0, near = 0, whole = 0, counted = 0;
     if (steps == NULL) return (usual_step){.step = 0};
@@ -204,7 +207,9 @@ static usual_step find_step(const timeline *line) {
         whole += fabs(ratio - nearest) <= 0.25;
         counted += nearest;
     }
-    usual_step usual = {median, near >= 0.9 * (double)count, whole >= 0.9 * (double)count, is_rounded(line, steps, shortest, longest)};
+    const int is_grid = whole >= 0.9 * (double)count;
+    const int has_gaps = is_grid && fits_rate(sum / shorts, rate) && !fits_rate(span / (double)count, rate);
+    usual_step usual = {median, has_gaps || near >= 0.9 * (double)count, is_grid, !has_gaps && is_rounded(line, steps, shortest, longest)};
     if (usual.is_rounded || usual.is_grid) usual.step = span / (usual.is_rounded ? (double)count : counted);
     free(steps);
     return usual;
@@ -242,7 +247,7 @@ static double count_lost_rows(const st_times *times, double step, double span) {
 /* Uses times that rise or fall throughout. A column that no option names must also look like times. */
 static int use_times(st_signal *signal, const st_input *table, timeline *line, int is_named) {
     const st_times *times = &line->column.times;
-    const usual_step usual = find_step(line);
+    const usual_step usual = find_step(line, signal->rate);
     const double step = usual.step, span = fabs(times->offsets[times->count - 1] - times->offsets[0]) / step;
     if (step == 0) return st_signal_no_memory(signal);
     if (!line->is_in_seconds && line->reading == ST_TIME_AS_AUTO && st_times_skip_to_hundreds(times)) {
@@ -256,16 +261,19 @@ static int use_times(st_signal *signal, const st_input *table, timeline *line, i
     const char *const name = line->column.name, *const argument = st_time_argument(name, quoted);
     const int fits_memory = isfinite(1 / step) && span <= fmax(LEAST_SPAN, SPAN_A_ROW * (double)times->count);
     const int are_times = is_named ? fits_memory : line->is_in_seconds || usual.is_regular || usual.is_grid;
-    const double lost = signal->needs_even_rows && are_times && !usual.is_rounded ? count_lost_rows(times, step, span) : 0;
+    const int ignores_times = !is_named && !line->is_dates && !usual.is_regular;
+    const int needs_even_rows = signal->needs_even_rows || (ignores_times && signal->rate > 0);
+    const int is_complete = usual.is_rounded || fits_rate(span * step / (double)(times->count - 1), signal->rate); /* stamped in bursts */
+    const double lost = needs_even_rows && are_times && !is_complete ? count_lost_rows(times, step, span) : 0;
     if (lost > 0)
         return st_cli_fail(signal->command,
                            "%s: column %s shows that %.0f of %.0f rows are lost, which would distort the result; --time %s --peaks K, "
                            "without --window none, uses the times, and --time none with --rate takes the rows as evenly spaced",
                            table->name, name, lost, lost + (double)times->count, argument);
-    if (!is_named && !line->is_dates && !usual.is_regular) {
-        if (usual.is_grid && !usual.is_rounded && span > (double)times->count)
+    if (ignores_times) {
+        if (usual.is_grid && !is_complete && span > (double)times->count)
             st_signal_note(signal, "even spacing is assumed; if column %s has their times, some are lost: add --time %s", name, argument);
-        else if (line->is_in_seconds && !usual.is_rounded)
+        else if (line->is_in_seconds && !is_complete)
             st_signal_note(signal, "even spacing is assumed, but column %s has irregular times; --time %s uses them", name, argument);
         signal->time.falls = (line->is_in_seconds || usual.is_rounded || usual.is_grid) && st_times_fall(times);
         return ST_CLI_OK;

@@ -47,6 +47,27 @@ def test_the_ways_out_for_lost_rows():
     assert strongest_density(table(working_days, TONE), "-c x --time none --rate 1000") == pytest.approx(120, abs=2)
 
 
+@pytest.mark.parametrize("per_second", [1000, 1, 0.001], ids=["s", "ms", "us"])
+@pytest.mark.parametrize("lost", [A_FIFTH, ROWS[2::5], ROWS[2::10]], ids=["a fifth", "every fifth", "every tenth"])
+def test_a_rate_that_fits_the_first_column_confirms_its_gaps(lost, per_second):
+    kept = np.delete(ROWS, lost)
+    text = table(kept / per_second, TONE[kept])
+    assert fft(text, "-c x --rate 1000 --peaks 1")["peaks"][0][0]["frequency"] == pytest.approx(120)
+    assert f"{len(lost)} of 2000 rows are lost" in error("fft", "-c", "x", "--rate", 1000, input=text, status=1)
+
+
+def test_peaks_refuse_gaps_that_the_rate_does_not_confirm():
+    assert "--time t --peaks K" in error("fft", "-c", "x", "--rate", 24, "--peaks", 1, input=without(A_FIFTH), status=1)
+    assert fft(without(A_FIFTH), "-c x --rate 24 --peaks 1 --time t")["peaks"][0][0]["frequency"] == pytest.approx(0.12 * 24)
+
+
+@pytest.mark.parametrize("rate, times", [(800, ROWS * 5 // 4), (100, ROWS // 4 * 40 + ROWS % 4)], ids=["rounded", "bursts"])
+def test_rows_at_the_mean_rate_are_complete(rate, times):
+    text = table(times, TONE)
+    assert strongest_density(text, f"-c x --rate {rate}") == pytest.approx(0.12 * rate, rel=0.02)
+    assert fft(text, f"-c x --rate {rate} --peaks 1")["peaks"][0][0]["frequency"] == pytest.approx(0.12 * rate)
+
+
 @RATES
 def test_one_percent_may_be_lost(rate):
     assert strongest_density(without(ROWS[500:520]), f"-c x {rate}") == pytest.approx(120, abs=2)
