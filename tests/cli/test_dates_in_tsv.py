@@ -52,3 +52,10 @@ def test_titles_that_are_padded_with_tabs() -> None:
     rows = [("North Gate", "2026-01-13 08:00:00", 1200, "clear"), ("Harbour", "2026-01-13 09:00:00", 950, "ship in port")] * 3
     text = "Air report\t\t\t\n\t\t\t\nstation\tmeasured\tvisitors\tremark\n" + "".join("\t".join(map(str, row)) + "\n" for row in rows)
     assert run("quantile", "-p", "min,max", "-c", "visitors", input=text, check=0).out == "950\t1200\n"
+
+
+@pytest.mark.parametrize("line", ["\t{}\n", "{}\t\n"], ids=repr)
+@pytest.mark.parametrize("header, column", [([], 1), (["x y"], "x")])
+def test_tabs_that_only_indent_or_end_the_lines(line: str, header: list[str], column: str | int) -> None:
+    text = "".join(map(line.format, [*header, "1 2", "4 5"]))
+    assert run("quantile", "-p", "max", "-c", column, input=text, check=0).out == "4\n"

@@ -100,6 +100,11 @@ def test_positions_count_the_visible_columns(form):
     assert ranked(text, "-c", -1, "--show", -3)[0] == ("Oslo", 87)
 
 
+@pytest.mark.parametrize("text", ["| v |\n|---|\n| 1 |\n| 5 |\n", "┌───┐\n│ v │\n├───┤\n│ 1 │\n│ 5 │\n└───┘\n"], ids=["bars", "box"])
+def test_a_single_column_needs_no_option(text):
+    assert run("topk", "--names", input=text, check=0).out == run("topk", "--names", input="v\n1\n5\n", check=0).out
+
+
 def test_a_position_whose_first_cells_are_empty():
     text = draw("markdown", [("Rome", "", 1)] * 120 + [("Oslo", 2024, 2)])
     assert run("quantile", "-p", "max", "-c", 2, input=text, check=0).out == "2024\n"

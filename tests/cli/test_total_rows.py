@@ -38,12 +38,13 @@ def test_the_error_and_both_ways_out(command):
     "text, column",
     [
         ("  3 a.c\n  4 b.c\n  7 total\n", 1),
+        ("a....... 3\nTotal... 3\n", 2),
         ("4.0K\tlogs\n4.0K\ttotal\n", 1),
         ('shop;n\na;3\n"Grand Total:";3\n\nSource: us;\n', 2),
         ("| shop | n |\n|---|---|\n| a | 3 |\n| **Sum** | 3 |\n", 2),
         ("shop,n\n" + "a,1\n" * 70_000 + "TOTAL,70000\n" + "b,\n" * 70_000, 2),
     ],
-    ids=["wc", "du", "footnote", "markdown", "many blocks"],
+    ids=["wc", "dots", "du", "footnote", "markdown", "many blocks"],
 )
 def test_forms_of_totals(text, column):
     assert "looks like a total" in error("quantile", "-q", "-c", column, "--units", input=text, status=1)
@@ -64,7 +65,7 @@ def test_forms_of_totals(text, column):
         ("quantile", "shop,sales\nTotal,1\nShell,2\nEni,3\n"),
         ("quantile", "shop,sales\nTotal,1\n"),
         ("quantile", "shop,sales\na,1\n" + "Total,1\n" + "b,1\n" * 70_000),
-        *(("quantile", f"shop,sales\na,1\n{name},2\n") for name in ("sum.c", "/api/total", "row_sum", "sum2", "total loss")),
+        *(("quantile", f"shop,sales\na,1\n{name},2\n") for name in ("sum.c", "/api/total", "row_sum", "sum2", "total loss", "Grand")),
         ("quantile", '{"total":3,"sales":5}\n{"total":4,"sales":7}\n'),
     ],
     ids=lambda each: each[-20:],

@@ -306,12 +306,14 @@ static st_status find_only_column(const table *in, st_dialect *dialect) {
     const st_plain_field line = st_line_at(in->lines, 0);
     const int marks = st_number_marks(&line, NULL);
     const int is_number = marks == ST_MARKS_EITHER || marks == ST_MARKS_DECIMAL_COMMA || marks == ST_MARKS_THOUSANDS_COMMA;
-    if (st_first_lines_filled(dialect, in->lines, 0) > 1)
+    const int64_t count = dialect->outer_bars ? dialect->fields - 2 : st_first_lines_filled(dialect, in->lines, 0);
+    if (count > 1)
         return st_fail(ST_E_ARGUMENT,
                        "options.column: %s has several fields per line: %s; say which has the numbers, by name or position%s", in->file,
                        list_line_1(in, list, sizeof list),
                        is_number ? "; if the commas are part of the numbers, options.decimal , or options.thousands , reads them" : "");
-    name_column(in, 0, dialect->column_name);
+    dialect->column = dialect->outer_bars;
+    name_column(in, dialect->column, dialect->column_name);
     if (!dialect->has_header) memcpy(dialect->column_name, "value", sizeof "value");
     return ST_OK;
 }

@@ -237,6 +237,16 @@ static int are_indented(const st_first_lines *lines) {
     return 1;
 }
 
+/* Whether a tab separates two texts in any line, as opposed to indenting or ending it. */
+static int has_inner_tab(const st_first_lines *lines) {
+    for (int i = 0; i < lines->count; i++) {
+        st_plain_field line = st_line_at(lines, i);
+        st_trim_blanks(&line.text, &line.length);
+        if (has_character(&line, '\t')) return 1;
+    }
+    return 0;
+}
+
 /*
  * Returns the field count that nearly all lines have, if it is at least 2, and otherwise 0. Up to 10% of the lines may differ, or a single
  * line if there are at least four.
@@ -401,13 +411,14 @@ OWN_FRAME void compare_with_whitespace(const st_delimited_options *options, cons
     }
     const ranked_cells marked = summarize_ranked(options, lines, dialect, mark);
     const int has_header = marked.have_names && spaced.have_names;
+    const int is_tsv = mark == '\t' && has_inner_tab(lines);
     /* A tab, or a mark that sets off the selected name, is the delimiter whatever the cells hold. `uniq -c` indents its counts. */
-    const int is_declared = mark == '\t' || (!is_position(options->column) && !spaced.have_mark);
+    const int is_declared = is_tsv || (!is_position(options->column) && !spaced.have_mark);
     if (is_declared && marked.is_found && st_first_lines_width(dialect, lines, 0) > 1 && !are_indented(lines)) return;
     /* Keep tabs that split both a header and most rows, if whitespace would take the number from a different part of the row. */
     if (mark == '\t' && has_header && spaced.are_moved && is_common(dialect, lines)) return;
     /* A spreadsheet pads its titles with tabs, so all lines are equally wide, and the name is found below them. */
-    if (mark == '\t' && !marked.is_found && !is_position(options->column) && even_field_count(dialect, lines) > 0) return;
+    if (is_tsv && !marked.is_found && !is_position(options->column) && even_field_count(dialect, lines) > 0) return;
     if (!marked.is_found && spaced.are_moved && summarize_below_titles(options, *text, lines, dialect).is_found) return;
     const int64_t even_fields = marked.is_found ? even_field_count(dialect, lines) : 0;
     /*
