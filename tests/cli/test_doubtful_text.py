@@ -219,3 +219,4 @@ def test_unquoted_spaces_are_no_part_of_a_key(line):
 
 def test_nor_of_a_whole_line():
     assert counts("New York \nNew York\nLa Paz\n", "--header", "no", by="1-")[0] == [("New York", 2), ("La Paz", 1)]
+    assert counts("n,city\n1, Oslo\n2,Oslo \n", by="2-")[0] == [("Oslo", 2)]
