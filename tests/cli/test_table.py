@@ -235,6 +235,26 @@ def test_installing_adds_to_what_is_installed(tmp_path, state):
     assert installed() == [(7, 0, False)] * 2 and not (state / "tuner.findings").exists()
 
 
+def test_trusted_entries_win_over_earlier_ones_that_name_the_dtype(tmp_path, state):
+    def install(fields, *options):
+        run("table", put(tmp_path, [{"rows": 4, "sg": sg, **fields} for sg in (True, False)]), "--install", *options, check=0)
+
+    def families(*shapes):
+        plans = [answer("plan", "--kind", "topk", "--rows", 4, "--cols", cols, "-k", k, "--device", "cpu") for cols, k in shapes]
+        return [plan["choice"]["mk"] for plan in plans]
+
+    install({"kind": "topk", "dtype": "f32", "exact_dtype": True, "cols_min": 100, "cols_max": 900, "k_max": 30, "mk": 1}, "--trust")
+    middle = {"cols_min": 400, "cols_max": 500, "k_min": 10, "k_max": 20, "mk": 3}
+    install(middle)
+    install(middle | {"dtype": "f64"}, "--trust")
+    install(middle | {"kind": "midk"}, "--trust")
+    assert families((450, 15)) == [1]
+
+    install(middle, "--trust")
+    assert families((400, 10), (500, 20)) == [3, 3]
+    assert families((399, 15), (501, 15), (400, 9), (500, 21)) == [1] * 4
+
+
 def test_a_damaged_installed_table_is_replaced_only_on_request(tmp_path, state):
     state.mkdir()
     (state / "tuner.json").write_text("[{")

@@ -5,6 +5,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "rank/call_form.h"
 #include "table/table.h"
 
 /* Whether the optional limits of `later` admit every request that those of `entry` do. */
@@ -70,14 +71,70 @@ static int is_hidden_by(const st_table *table, const st_table_entry *entry) {
     return 0;
 }
 
+/* Whether a trusted entry applies to all calls of `entry`, columns and k aside, but would lose them because `entry` names their dtype. */
+static int loses_by_dtype(const st_table_entry *trusted, const st_table_entry *entry) {
+    if (trusted->rows != entry->rows || trusted->sg != entry->sg || !is_as_general(trusted, entry)) return 0;
+    if (entry->dtype == 0 || trusted->dtype == entry->dtype || trusted->exact_dtype) return 0;
+    const int32_t form = st_form_in(trusted->device), entry_form = st_form_in(entry->device);
+    const int has_form = form == entry_form || (form == 0 && trusted->n == 0 && entry_form == ST_FORM_UNSORTED);
+    const int has_kind = trusted->kind == entry->kind || (trusted->kind == 0 && entry->kind != ST_MATMUL);
+    const int has_backend = trusted->backend[0] == '\0' || strcmp(trusted->backend, entry->backend) == 0;
+    return has_form && has_kind && has_backend && (trusted->bits == 0 || trusted->bits == entry->bits) &&
+           (trusted->threads == 0 || trusted->threads == entry->threads);
+}
+
+enum { MOST_PARTS = 4 };
+
+/* Writes the parts of an entry that lie outside the columns and k of `hole`, which overlaps it. Returns their number. */
+static int parts_around(st_table_entry rest, const st_table_entry *hole, st_table_entry parts[MOST_PARTS]) {
+    int count = 0;
+    if (rest.cols_min < hole->cols_min) {
+        parts[count] = rest;
+        parts[count++].cols_max = hole->cols_min - 1;
+        rest.cols_min = hole->cols_min;
+    }
+    if (rest.cols_max > hole->cols_max) {
+        parts[count] = rest;
+        parts[count++].cols_min = hole->cols_max + 1;
+        rest.cols_max = hole->cols_max;
+    }
+    if (rest.k_min < hole->k_min) {
+        parts[count] = rest;
+        parts[count++].k_max = hole->k_min - 1;
+    }
+    if (rest.k_max > hole->k_max) {
+        parts[count] = rest;
+        parts[count++].k_min = hole->k_max + 1;
+    }
+    return count;
+}
+
+/* Cuts the columns and k of `hole` out of the entries from `first` on. Returns the new count, and stops once no table can hold that many.
+ */
+static int64_t cut_out(const st_table_entry *hole, st_table_entry *entries, int64_t first, int64_t count) {
+    for (int64_t i = count - 1; i >= first && count <= ST_TABLE_MOST_ENTRIES; i--) {
+        const st_table_entry cut = entries[i];
+        if (cut.cols_max < hole->cols_min || cut.cols_min > hole->cols_max || cut.k_max < hole->k_min || cut.k_min > hole->k_max) continue;
+        entries[i] = entries[--count];
+        count += parts_around(cut, hole, &entries[count]);
+    }
+    return count;
+}
+
 st_status st_table_append(const st_table *earlier, const st_table *added, int32_t trust, st_table **joined) {
     const int32_t earlier_count = earlier == NULL ? 0 : earlier->count;
-    const size_t bytes = ((size_t)earlier_count + (size_t)added->count + 1) * sizeof(st_table_entry);
+    const size_t bytes = (ST_TABLE_MOST_ENTRIES + MOST_PARTS + (size_t)earlier_count + (size_t)added->count) * sizeof(st_table_entry);
     st_table_entry *entries = st_allocate(&added->host, bytes);
     int64_t count = 0;
     if (entries == NULL) return st_fail(ST_E_MEMORY, "no memory for %d entries", earlier_count + added->count);
-    for (int32_t i = 0; i < earlier_count; i++)
-        if (!is_hidden_by(added, &earlier->entries[i])) entries[count++] = earlier->entries[i];
+    for (int32_t i = 0; i < earlier_count; i++) {
+        const st_table_entry *entry = &earlier->entries[i];
+        const int64_t first = count;
+        if (is_hidden_by(added, entry)) continue;
+        entries[count++] = *entry;
+        for (int32_t j = 0; trust && j < added->count; j++)
+            if (loses_by_dtype(&added->entries[j], entry)) count = cut_out(&added->entries[j], entries, first, count);
+    }
     for (int32_t i = 0; i < added->count; i++, count++) {
         entries[count] = added->entries[i];
         entries[count].trusted = trust;
