@@ -56,7 +56,7 @@ static const double infinite = (double)INFINITY;
 
 static void plain_numbers(void **state) {
     (void)state;
-    static const st_cell_rules rules = {ST_CELLS_NUMBERS, '.', 0, 0, 0, NULL};
+    static const st_cell_rules rules = {ST_CELLS_NUMBERS, '.', 0, 0, 0, 0, NULL};
     const struct row rows[] = {
         {"0", 0, 0, 0},
         {"-0", 0, -0.0, 0},
@@ -116,9 +116,9 @@ static void plain_numbers(void **state) {
 
 static void measured_numbers(void **state) {
     (void)state;
-    const st_cell_rules percent = {ST_CELLS_NUMBERS, '.', 0, '%', 0, NULL}, dollar = {ST_CELLS_NUMBERS, '.', ',', '$', 0, NULL};
-    const st_cell_rules euro = {ST_CELLS_NUMBERS, ',', '.', 0xe282ac, 0, NULL},
-                        code = {ST_CELLS_NUMBERS, '.', 0, 'E' << 16 | 'U' << 8 | 'R', 0, NULL};
+    const st_cell_rules percent = {ST_CELLS_NUMBERS, '.', 0, '%', 0, 0, NULL}, dollar = {ST_CELLS_NUMBERS, '.', ',', '$', 0, 0, NULL};
+    const st_cell_rules euro = {ST_CELLS_NUMBERS, ',', '.', 0xe282ac, 0, 0, NULL},
+                        code = {ST_CELLS_NUMBERS, '.', 0, 'E' << 16 | 'U' << 8 | 'R', 0, 0, NULL};
     static const struct row percents[] = {{"12.5%", 0, 12.5, 0},
                                           {"-3 %", 0, -3, 0},
                                           {"7", 0, 7, 0},
@@ -132,7 +132,7 @@ static void measured_numbers(void **state) {
     static const struct row euros[] = {{"1.234,50 \u20ac", 0, 1234.5, 0}, {"\u2212\u20ac\u00a07,5", 0, -7.5, 0}, {"-7", 0, -7, 0}};
     static const struct row codes[] = {{"EUR 12", 0, 12, 0}, {"12 EUR", 0, 12, 0}, {"12 USD", ST_CELL_TEXT, 0, 0}};
     static const struct row none[] = {{"\u22125", 0, -5, 0}, {"5%", ST_CELL_TEXT, 0, 0}, {"41ms", ST_CELL_TEXT, 0, 0}};
-    const st_cell_rules plain = {ST_CELLS_NUMBERS, '.', 0, 0, 0, NULL};
+    const st_cell_rules plain = {ST_CELLS_NUMBERS, '.', 0, 0, 0, 0, NULL};
     CHECK(&percent, percents);
     CHECK(&dollar, dollars);
     CHECK(&euro, euros);
@@ -142,7 +142,7 @@ static void measured_numbers(void **state) {
 
 static void large_integers(void **state) {
     (void)state;
-    static const st_cell_rules rules = {ST_CELLS_NUMBERS, '.', 0, 0, 0, NULL};
+    static const st_cell_rules rules = {ST_CELLS_NUMBERS, '.', 0, 0, 0, 0, NULL};
     static const struct row rows[] = {
         {"9007199254740992", 0, 0x1p53, 0},
         {"9007199254740993", 0, 0x1p53, 1},
@@ -172,9 +172,9 @@ static void large_integers(void **state) {
 
 static void separators(void **state) {
     (void)state;
-    static const st_cell_rules english = {ST_CELLS_NUMBERS, '.', ',', 0, 0, NULL}, german = {ST_CELLS_NUMBERS, ',', '.', 0, 0, NULL};
-    static const st_cell_rules comma = {ST_CELLS_NUMBERS, ',', 0, 0, 0, NULL}, french = {ST_CELLS_NUMBERS, ',', ' ', 0, 0, NULL};
-    static const st_cell_rules swiss = {ST_CELLS_NUMBERS, '.', '\'', 0, 0, NULL};
+    static const st_cell_rules english = {ST_CELLS_NUMBERS, '.', ',', 0, 0, 0, NULL}, german = {ST_CELLS_NUMBERS, ',', '.', 0, 0, 0, NULL};
+    static const st_cell_rules comma = {ST_CELLS_NUMBERS, ',', 0, 0, 0, 0, NULL}, french = {ST_CELLS_NUMBERS, ',', ' ', 0, 0, 0, NULL};
+    static const st_cell_rules swiss = {ST_CELLS_NUMBERS, '.', '\'', 0, 0, 0, NULL};
     const struct row in_english[] = {
         {"1,234", 0, 1234, 0},
         {"-1,234,567.25", 0, -1234567.25, 0},
@@ -220,7 +220,7 @@ static void separators(void **state) {
 
 static void sizes(void **state) {
     (void)state;
-    static const st_cell_rules rules = {ST_CELLS_UNITS, '.', 0, 0, 0, NULL}, commas = {ST_CELLS_UNITS, ',', 0, 0, 0, NULL};
+    static const st_cell_rules rules = {ST_CELLS_UNITS, '.', 0, 0, 0, 0, NULL}, commas = {ST_CELLS_UNITS, ',', 0, 0, 0, 0, NULL};
     static const struct row rows[] = {
         {"4.0K", 0, 4096, 0},
         {"12MiB", 0, 12 * 1048576.0, 0},
@@ -260,7 +260,7 @@ static void sizes(void **state) {
 
 static void dates(void **state) {
     (void)state;
-    static const st_cell_rules rules = {ST_CELLS_DATES, '.', 0, 0, 0, NULL};
+    static const st_cell_rules rules = {ST_CELLS_DATES, '.', 0, 0, 0, 0, NULL};
     static const struct row rows[] = {
         {"1970-01-01", 0, 0, 0},
         {"2024-02-29", 0, 1709164800, 0},
@@ -322,8 +322,8 @@ static void dates(void **state) {
         {"1.2.3.4", ST_CELL_TEXT, 0, 0},
     };
     CHECK(&rules, rows);
-    const st_cell_rules day_first = {ST_CELLS_DATES, '.', 0, 0, ST_DAY_FIRST, NULL},
-                        month_first = {ST_CELLS_DATES, '.', 0, 0, ST_MONTH_FIRST, NULL};
+    const st_cell_rules day_first = {ST_CELLS_DATES, '.', 0, 0, ST_DAY_FIRST, 0, NULL},
+                        month_first = {ST_CELLS_DATES, '.', 0, 0, ST_MONTH_FIRST, 0, NULL};
     static const struct row days[] = {
         {"05/06/2024", 0, 1717545600, 0}, {"06/13/2024", ST_CELL_TEXT, 0, 0}, {"2024/05/06", 0, 1714953600, 0}};
     static const struct row months[] = {{"05/06/2024", 0, 1714953600, 0}, {"13/06/2024", ST_CELL_TEXT, 0, 0}};
@@ -333,7 +333,7 @@ static void dates(void **state) {
 
 static void dates_are_written(void **state) {
     (void)state;
-    static const st_cell_rules rules = {ST_CELLS_DATES, '.', 0, 0, 0, NULL};
+    static const st_cell_rules rules = {ST_CELLS_DATES, '.', 0, 0, 0, 0, NULL};
     static const char *const texts[] = {"1970-01-01",           "2024-02-29",
                                         "2024-05-06T07:08:09Z", "1969-12-31T23:59:59.5Z",
                                         "0001-01-01",           "9999-12-31T23:59:59.999999999Z",
