@@ -126,7 +126,7 @@ def test_second_derivatives(device):
 
 def test_labels_and_indices_that_only_the_device_has(device):
     def loss(x):
-        result = F.cross_entropy(x, (x[:, 0] > 0).long() * 2 - 1) + x[:, x.argmax(1)].sum()
+        result = F.cross_entropy(x, (x[:, 0] > 0).long() * 2 - 1, ignore_index=-1) + x[:, x.argmax(1)].sum()
         return result, *st.autograd.grad(result, x)
 
     assert_as_on_cpu(device, loss, st.randn(9, 4, requires_grad=True))
