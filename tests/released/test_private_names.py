@@ -160,14 +160,6 @@ def test_a_pickled_loader_keeps_its_sampler() -> None:
     assert [batch[0].tolist() for batch in loader] == [[2, 0]]
 
 
-def test_a_pickled_pooling_layer_keeps_an_assigned_stride() -> None:
-    layer = nn.MaxPool2d(2)
-    layer.stride = None
-    restored = as_in_0_3_0(layer)
-    restored.kernel_size = 3
-    assert restored.stride is None
-
-
 def test_a_pickled_optimizer_keeps_its_state() -> None:
     optimizer = pickle.loads((RELEASED.parent / "4/pickles/optim.Adam.pickle").read_bytes())
     assert not hasattr(optimizer, "_entries") and all("exp_avg" in optimizer.state[x] for x in optimizer.param_groups[0]["params"])

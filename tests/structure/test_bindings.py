@@ -56,8 +56,8 @@ NOT_BOUND = {
     r"st_topos_(curvature|tolerance|saturation|max_depth|max_volume|(guard|rewrite)_tensor)|st_wave_encoder_(curvature|temperature)":
         "what zspace.Topos and WaveEncoder were made with, which they have as attributes; arrays are guarded as slices",
     r"st_poincare_midpoint_f32|st_hypergrad_accumulate_complex_wave": "poincare.midpoint works in double; a complex wave is viewed as pairs",
-    r"st_tape_(create|join|options_init)|st_value_(gradient|replace|restore)":
-        "tapes for one thread: tensors are on a shared tape, and use st_value_copy_gradient and st_value_write",
+    r"st_tape_(create|options_init)|st_value_gradient":
+        "tapes for one thread: tensors are on a shared tape, and use st_value_copy_gradient",
     r"st_hypergrad_step|st_topos_bound_tape": "what optimisers and tapes of C borrow: optim.Hypergrad goes without",
     r"st_pure_\w+": "the pure stack for ctypes: tools/python/pure_bridge.py",
     r"st_learn(ed|ing)_\w+": "looking at what was learned: the program's work, spiraltorch rewrite",

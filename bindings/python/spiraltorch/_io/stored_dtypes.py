@@ -5,29 +5,30 @@ from __future__ import annotations
 import functools
 import typing
 
-from .._core.dtypes import DTYPES, bool_, complex64, complex128, dtype, float32, float64, int64, numpy
+from .._core.dtypes import DTYPES, complex64, float32, int64, numpy
 from .._tensor.ops import _empty
 from .._tensor.tensor import Tensor
 
-# For each safetensors dtype: the NumPy type to read, and the widened dtype. BF16 is the upper half of a float32.
-# C32 and C128 are only in .pt files.
-KINDS: dict[str, tuple[str, dtype]] = {
-    "F32": ("f4", float32), "F64": ("f8", float64), "F16": ("f2", float32), "BF16": ("u2", float32), "BOOL": ("u1", bool_),
-    "I64": ("i8", int64), "I32": ("i4", int64), "I16": ("i2", int64), "I8": ("i1", int64),
-    "U64": ("u8", int64), "U32": ("u4", int64), "U16": ("u2", int64), "U8": ("u1", int64),
-    "C32": ("u4", complex64), "C64": ("c8", complex64), "C128": ("c16", complex128),
-    **dict.fromkeys(("F8_E4M3", "F8_E4M3FNUZ", "F8_E5M2", "F8_E5M2FNUZ", "F8_E8M0"), ("u1", float32))}
+# The safetensors name of each dtype. C32 and C128 are only in .pt files.
 WRITTEN = {DTYPES[name]: kind for name, kind in {
     "float32": "F32", "float64": "F64", "float16": "F16", "bfloat16": "BF16", "bool": "BOOL", "int64": "I64", "int32": "I32",
     "int16": "I16", "int8": "I8", "uint8": "U8", "complex64": "C64", "complex128": "C128"}.items()}
-_EXACT = {kind: each for each, kind in WRITTEN.items()}
+_FLOAT8 = ("F8_E4M3", "F8_E4M3FNUZ", "F8_E5M2", "F8_E5M2FNUZ", "F8_E8M0")
+
+# For each stored type, the NumPy type to read.
+KINDS = {"F32": "f4", "F64": "f8", "F16": "f2", "BF16": "u2", "BOOL": "u1", "I64": "i8", "I32": "i4", "I16": "i2", "I8": "i1",
+         "U64": "u8", "U32": "u4", "U16": "u2", "U8": "u1", "C32": "u4", "C64": "c8", "C128": "c16", **dict.fromkeys(_FLOAT8, "u1")}
+
+# The dtype that each stored type loads as. Those that tensors lack are widened.
+_LOADED = {**{kind: each for each, kind in WRITTEN.items()}, **dict.fromkeys(("U64", "U32", "U16"), int64), "C32": complex64,
+           **dict.fromkeys(_FLOAT8, float32)}
 _PIECE = 1 << 20  # bytes: readers of archives copy what they are asked for
 _MAX_AXES = 8
 
 
 def size_of(kind: str) -> int:
     """Return the size of one stored element in bytes."""
-    return int(KINDS[kind][0][1:])
+    return int(KINDS[kind][1:])
 
 
 def counts(name: str, given: object) -> tuple[int, ...]:
@@ -41,7 +42,7 @@ def counts(name: str, given: object) -> tuple[int, ...]:
 
 def allocate(kind: str, shape: tuple[int, ...]) -> Tensor:
     """Return an uninitialized tensor. Its pages use no physical memory until they are written."""
-    return _empty(shape, _EXACT.get(kind, KINDS[kind][1]))
+    return _empty(shape, _LOADED[kind])
 
 
 def read_exactly(file: typing.Any, array: typing.Any) -> None:
@@ -56,7 +57,7 @@ def read_exactly(file: typing.Any, array: typing.Any) -> None:
 
 def read_array(file: typing.Any, kind: str, count: int, order: str = "<") -> typing.Any:
     """Read `count` elements in their stored type. `order` is the byte order, "<" or ">"."""
-    numbers = numpy.empty(count, order + KINDS[kind][0])
+    numbers = numpy.empty(count, order + KINDS[kind])
     read_exactly(file, numbers)
     return numbers
 
@@ -83,9 +84,7 @@ def convert(numbers: typing.Any, kind: str, to: typing.Any) -> None:
     """Convert stored elements into `to`, an array of the same shape over a tensor's memory."""
     if kind == "U64" and numbers.size > 0 and int(numbers.max()) >= 2**63:
         raise ValueError(f"has {numbers.max()}, which int64 cannot hold")
-    if kind == "BF16" and to.dtype.kind == "f":
-        numpy.left_shift(numbers, 16, out=to.view("u4"), dtype="u4")
-    elif kind.startswith("F8"):
+    if kind in _FLOAT8:
         to[...] = _float8_values(kind)[numbers]
     elif kind == "C32":
         parts = numpy.ascontiguousarray(numbers).view(numbers.dtype.str[0] + "f2").reshape(*numbers.shape, 2)
@@ -97,7 +96,7 @@ def convert(numbers: typing.Any, kind: str, to: typing.Any) -> None:
 def read_into(file: typing.Any, kind: str, tensor: Tensor, order: str = "<") -> None:
     """Fill a tensor from a file. Elements that need no conversion are read directly into its memory."""
     elements = tensor._stored().reshape(-1)
-    if elements.dtype == numpy.dtype(order + KINDS[kind][0]):
+    if elements.dtype == numpy.dtype(order + KINDS[kind]):
         read_exactly(file, elements)
         return
     for first in range(0, len(elements), _PIECE):

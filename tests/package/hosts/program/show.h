@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* show.h - prints what a call gave, so that it can be compared with what the first release gave. */
+/* show.h - prints what a call gave, so that two runs can be compared. */
 #ifndef SHOW_H
 #define SHOW_H
 

@@ -16,10 +16,6 @@ __all__ = ["ChainDataset", "ConcatDataset", "Dataset", "IterableDataset", "Stack
 _Sample = typing.TypeVar("_Sample", covariant=True)
 
 
-class _NoLength(NotImplementedError, TypeError):
-    """Python expects TypeError from an object without a length, and earlier releases raised NotImplementedError."""
-
-
 class Dataset(typing.Generic[_Sample]):
     """The base class of map-style datasets. A subclass defines ``__getitem__`` and ``__len__``."""
 
@@ -27,7 +23,7 @@ class Dataset(typing.Generic[_Sample]):
         raise NotImplementedError(f"{type(self).__name__} has no __getitem__")
 
     def __len__(self) -> int:
-        raise _NoLength(f"{type(self).__name__} has no __len__")
+        raise TypeError(f"{type(self).__name__} has no __len__")
 
     def __bool__(self) -> bool:
         return type(self).__len__ in (None, Dataset.__len__) or len(self) > 0
