@@ -6,6 +6,7 @@ A table is a column or frame of pandas, polars, Arrow, DuckDB or Dask, or a Data
 from __future__ import annotations
 
 import importlib
+import sys
 
 from . import kinds
 from .entry import has_numpy
@@ -30,8 +31,20 @@ def _may_be_frame(cls: type, kind: str) -> bool:
     return kind == "astropy_inputs" or (kind != kinds.PLAIN and hasattr(cls, "columns"))
 
 
+def _struct_test(cls: type, kind: str) -> tuple[str, type] | None:
+    """For a class of columns that may hold structs, return the attribute that has the dtype, and the class of struct dtypes."""
+    if kind == "polars_inputs":
+        return "dtype", sys.modules["polars"].Struct
+    if kind == "arrow_inputs" and hasattr(cls, "num_chunks") and "pyarrow" in kinds.packages_of(cls):
+        return "type", sys.modules["pyarrow"].StructType
+    return None
+
+
 def defaults_of(cls: type) -> tuple[object, ...]:
-    """Return `nan` for each use, the median's `method` or None if a list's items decide it, and whether to call checked_frame."""
+    """Return `nan` for each use, the median's `method` or None if a list's items decide it, and whether to call checked_frame.
+
+    The last is a bool, or the result of _struct_test, because a column of structs is read as a frame of its fields.
+    """
     kind = kinds.kind_of(cls)
     if kind in ("lists", "adapter"):
         return *_FOR_ARRAYS, None if kind == "lists" else "linear", False
@@ -39,7 +52,8 @@ def defaults_of(cls: type) -> tuple[object, ...]:
     may_be_frame = _may_be_frame(cls, kind)
     is_column = kind in ("pandas_inputs", "polars_inputs", "arrow_inputs", "xarray_inputs") or hasattr(cls, "to_dask_array")
     is_table = is_column or (may_be_frame and kind != "astropy_inputs")  # astropy's columns are arrays, which have masks instead
-    return *(_FOR_TABLES if is_table else _FOR_ARRAYS), "lower" if kinds.tensor_package(cls) else "linear", may_be_frame
+    method = "lower" if kinds.tensor_package(cls) else "linear"
+    return *(_FOR_TABLES if is_table else _FOR_ARRAYS), method, may_be_frame or _struct_test(cls, kind) or False
 
 
 def _column_count(x: Any) -> int | None:

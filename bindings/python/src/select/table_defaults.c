@@ -12,7 +12,7 @@ enum { METHOD = ST_PY_MIDDLE + 1, MAY_BE_FRAME }; /* the fields of defaults_of t
 /* The cache keeps its types alive, so it is emptied when a program has created this many. */
 enum { MAX_TYPES = 256 };
 
-/* Returns the cached result of defaults_of, borrowed. Its items are constants of that module, so they outlive the cache. */
+/* Returns the cached result of defaults_of, borrowed. Its strings are constants of that module, so they outlive the cache. */
 static PyObject *defaults_of(st_py_state *state, PyObject *x) {
     PyObject *type = (PyObject *)Py_TYPE(x), *defaults = PyDict_GetItemWithError(state->table_kinds, type);
     if (defaults != NULL || PyErr_Occurred()) return defaults;
@@ -23,11 +23,23 @@ static PyObject *defaults_of(st_py_state *state, PyObject *x) {
     return failed ? NULL : defaults;
 }
 
+/* test is the last field of defaults_of. Returns 1 if x may be a frame, 0 if not, and -1 with an exception. */
+static int may_be_frame(PyObject *x, PyObject *test) {
+    if (PyBool_Check(test)) return test == Py_True;
+    Py_INCREF(test); /* reading the attribute runs Python code, during which the cache may be emptied */
+    PyObject *dtype = PyObject_GetAttr(x, PyTuple_GetItem(test, 0));
+    const int has_structs = dtype == NULL ? -1 : (PyObject *)Py_TYPE(dtype) == PyTuple_GetItem(test, 1);
+    Py_XDECREF(dtype);
+    Py_DECREF(test);
+    return has_structs;
+}
+
 static PyObject *apply(st_py_state *state, PyObject *x, st_py_use use, int lacks_dim, PyObject **nan) {
     PyObject *defaults = defaults_of(state, x);
     if (defaults == NULL) return NULL;
     if (*nan == NULL) *nan = PyTuple_GetItem(defaults, use);
-    if (!lacks_dim || PyTuple_GetItem(defaults, MAY_BE_FRAME) == Py_False) return Py_NewRef(x);
+    const int needs_check = lacks_dim ? may_be_frame(x, PyTuple_GetItem(defaults, MAY_BE_FRAME)) : 0;
+    if (needs_check <= 0) return needs_check < 0 ? NULL : Py_NewRef(x);
     return st_py_call_with(home, "checked_frame", "(Oi)", x, (int)use);
 }
 
