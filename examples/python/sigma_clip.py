@@ -29,7 +29,7 @@ def simulate(frames: int = 25, size: int = 256) -> tuple[np.ndarray, np.ndarray]
 
 def main() -> None:
     sky, stack = simulate()
-    images = {"mean": np.nanmean(stack, 0), "median": st.median(stack, 0, method="linear", nan="omit"),
+    images = {"mean": np.nanmean(stack, 0), "median": st.median(stack, 0, nan="omit"),
               "clipped mean": np.nanmean(sigma_clip(stack), 0)}
     for name, image in images.items():
         print(f"{name:12}  RMS error {np.sqrt(np.mean((image - sky) ** 2)):5.2f}")

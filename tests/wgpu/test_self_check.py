@@ -59,7 +59,7 @@ def test_a_named_device_raises(tmp_path, kernel: str, call: str, named: str) -> 
 @pytest.mark.parametrize(
     "kernel, call, named",
     [
-        ("wide_collect", "st.median(x[0], device='wgpu')", "radix_2pass"),
+        ("wide_collect", "st.median(x[0], method='lower', device='wgpu')", "radix_2pass"),
         ("wide_windows", "st.quantile(x[0], [0.2, 0.5, 0.7], device='wgpu')", "radix_2pass"),
         ("band_scan", "st.band_compact(x, 0, 1, device='wgpu')", "band"),
         ("transform", "st.fft.fft(x[:, :256].astype('c8'), device='wgpu')", "FFT"),
