@@ -42,6 +42,9 @@ ST_API void st_sketch_close(st_sketch *sketch);
  */
 ST_API st_status st_sketch_add(st_sketch *sketch, st_dtype dtype, const void *elements, int64_t count, int64_t stride);
 
+/* The same, but skips NaN, as for missing values. The NaNs that the sketch has already counted stay. */
+ST_API st_status st_sketch_add_omitting_nan(st_sketch *sketch, st_dtype dtype, const void *elements, int64_t count, int64_t stride);
+
 /*
  * Merges `other`, which may be the same sketch, into sketch. On failure, nothing is added.
  * Errors: ST_E_ARGUMENT (their error bounds differ), ST_E_MEMORY, ST_E_RANGE (the total count would reach 2^63).

@@ -184,6 +184,15 @@ st_status st_sketch_add(st_sketch *sketch, st_dtype dtype, const void *elements,
     return add_in_parallel(sketch, &(shared_array){sketch, dtype, elements, .count = count, .stride = stride}, workers);
 }
 
+st_status st_sketch_add_omitting_nan(st_sketch *sketch, st_dtype dtype, const void *elements, int64_t count, int64_t stride) {
+    const int64_t earlier_nans = sketch == NULL ? 0 : sketch->totals.nans;
+    const st_status status = st_sketch_add(sketch, dtype, elements, count, stride);
+    if (sketch == NULL || status != ST_OK) return status;
+    sketch->totals.count -= sketch->totals.nans - earlier_nans;
+    sketch->totals.nans = earlier_nans;
+    return ST_OK;
+}
+
 st_status st_sketch_merge(st_sketch *sketch, const st_sketch *other) {
     ST_PLAIN_FLOATS;
     if (sketch == NULL || other == NULL) return st_fail(ST_E_ARGUMENT, "sketch or other is NULL");

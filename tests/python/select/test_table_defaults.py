@@ -62,6 +62,8 @@ FRAMES = {
     "batch": lambda frame: need("pyarrow").RecordBatch.from_pandas(frame),
     "reader": lambda frame: need("pyarrow").Table.from_pandas(frame).to_reader(),
     "structs": lambda frame: need("pyarrow").RecordBatch.from_pandas(frame).to_struct_array(),
+    "chunks of structs": lambda frame: need("pyarrow").chunked_array([FRAMES["structs"](frame)]),
+    "polars structs": lambda frame: FRAMES["polars"](frame).to_struct(),
     "nanoarrow": lambda frame: need("nanoarrow").Array(need("pyarrow").Table.from_pandas(frame)),
     "stream": Stream,
     "duckdb": relation,
@@ -261,6 +263,15 @@ def test_arrays_and_lists_keep_their_nan():
         assert np.isnan([st.median(x), st.mad(x), st.stream_quantile([x], 0.5), sketched(x)[0], in_two_passes(x), *st.rankdata(x)]).all()
         assert st.topk(x, 2).indices.tolist() == st.stream_topk([x], 2).indices.tolist() == [0, 5]
         assert st.midk(x, 2).values.tolist() == [5, 12]
+
+
+@pytest.mark.parametrize("repeats", [1, 20_000])
+def test_a_sketch_skips_only_the_nan_of_tables(repeats):
+    s, found, expected = pd.Series(np.tile(WITH_NULLS, repeats)), st.QuantileSketch(), st.QuantileSketch()
+    for x in ([np.nan], s, s.astype("f4"), s[:1]):
+        found.add(x)
+    expected.add(np.concatenate([[np.nan], s.dropna(), s.dropna()]))
+    assert found.bytes() == expected.bytes()
 
 
 def test_each_part_of_a_partial_quantile_has_its_own_default():

@@ -237,9 +237,27 @@ static void test_no_memory(void **state) {
     assert_true(st_failing_host_close(&failing));
 }
 
+static void test_omitting_nan_keeps_earlier_ones(void **state) {
+    (void)state;
+    const double numbers[] = {NAN, 2, -INFINITY, NAN, 5, NAN}, kept[] = {NAN, 2, -INFINITY, 5};
+    st_sketch *sketch = sketch_of(NULL, 0.01, ST_F64, numbers, 1), *expected = sketch_of(NULL, 0.01, ST_F64, kept, 4);
+    written bytes;
+    write_down(expected, &bytes);
+    assert_int_equal(st_sketch_add_omitting_nan(sketch, ST_F64, numbers + 1, 5, 1), ST_OK);
+    assert_int_equal(st_sketch_add_omitting_nan(sketch, ST_F64, numbers, -1, 1), ST_E_ARGUMENT);
+    assert_int_equal(st_sketch_add_omitting_nan(NULL, ST_F64, numbers, 1, 1), ST_E_ARGUMENT);
+    assert_written(sketch, &bytes);
+    st_sketch_close(sketch);
+    st_sketch_close(expected);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_dtypes_and_data), cmocka_unit_test(test_rounding), cmocka_unit_test(test_counts_end_below_2_to_the_63),
-        cmocka_unit_test(test_damaged_bytes),       cmocka_unit_test(test_refusals), cmocka_unit_test(test_no_memory)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_all_dtypes_and_data),
+                                       cmocka_unit_test(test_rounding),
+                                       cmocka_unit_test(test_counts_end_below_2_to_the_63),
+                                       cmocka_unit_test(test_damaged_bytes),
+                                       cmocka_unit_test(test_refusals),
+                                       cmocka_unit_test(test_no_memory),
+                                       cmocka_unit_test(test_omitting_nan_keeps_earlier_ones)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,6 @@ from __future__ import annotations
 import array
 import importlib
 import itertools
-import math
 
 from .. import _engine
 from .._core import units
@@ -64,12 +63,12 @@ class QuantileSketch:
         error or Ctrl-C, the sketch is unchanged.
         """
         if isinstance(x, (float, int)):
-            _engine.sketch_add(self._sketch, x)
+            _engine.sketch_add(self._sketch, x, False)
             return
         is_table = _engine.apply_defaults(x, STATISTIC, False, None)[1] == "omit"
         numbers, unit = _numbers(x, is_table)
         self._check_unit(unit, "x")
-        _engine.sketch_add(self._sketch, _without_nan(numbers) if is_table else numbers)
+        _engine.sketch_add(self._sketch, numbers, is_table)
         if unit is not None:
             self._unit = unit
 
@@ -127,12 +126,6 @@ def _may_hide_something(items: Any) -> bool:
     """Return whether converting the items to floats might drop a mask or a unit."""
     types = set(map(type, items)) - {int, float}
     return bool(types) and any(map(importlib.import_module("spiraltorch._core.wrappers").may_hide_something, types))
-
-
-def _without_nan(numbers: Any) -> object:
-    is_empty = 0 in getattr(numbers, "shape", ())
-    least = 0 if is_empty else _engine.quantile(numbers, 0.0, None, method="lower", nan="propagate", device="cpu")
-    return numbers if least == least else _engine.band_compact(numbers, -math.inf, math.inf, None, device="cpu").values
 
 
 def _non_numeric(error: TypeError) -> TypeError:

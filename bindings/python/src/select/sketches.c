@@ -17,6 +17,8 @@ enum { FEW = 1 << 15, STRETCH = 1 << 23 };
 
 static const char type[] = "spiraltorch._engine.sketch";
 
+typedef st_status add_function(st_sketch *sketch, st_dtype dtype, const void *elements, int64_t count, int64_t stride);
+
 static void close_sketch(void *sketch) { st_sketch_close(sketch); }
 
 static PyObject *handle_of(PyObject *module, st_status status, st_sketch *sketch) {
@@ -35,7 +37,8 @@ static PyObject *open_sketch(PyObject *module, PyObject *given) {
     return handle_of(module, status, sketch);
 }
 
-static PyObject *add_many(st_py_state *state, st_sketch *sketch, const st_py_array *array, const st_py_rows *row) {
+static PyObject *add_many(st_py_state *state, st_sketch *sketch, add_function *add_elements, const st_py_array *array,
+                          const st_py_rows *row) {
     st_sketch_info info = {.struct_size = sizeof info};
     st_py_context *context = st_py_context_enter_here(state); /* for its threads */
     if (context == NULL) return NULL;
@@ -47,7 +50,7 @@ static PyObject *add_many(st_py_state *state, st_sketch *sketch, const st_py_arr
         const char *first = row->data + done * row->col_stride * st_dtype_size(array->dtype);
         const int64_t count = row->cols - done < STRETCH ? row->cols - done : STRETCH;
         PyThreadState *saved = PyEval_SaveThread();
-        status = st_sketch_add(part, array->dtype, first, count, row->col_stride);
+        status = add_elements(part, array->dtype, first, count, row->col_stride);
         PyEval_RestoreThread(saved);
         is_stopped = status == ST_OK && (PyErr_CheckSignals() < 0 || st_py_array_check_same(state, array, "x") < 0);
     }
@@ -63,19 +66,21 @@ static PyObject *add(PyObject *module, PyObject *arguments) {
     PyObject *handle, *x, *result;
     st_py_array array;
     st_py_rows row = {.gathered = NULL};
-    if (!PyArg_ParseTuple(arguments, "OO", &handle, &x)) return NULL;
+    int omits_nan;
+    if (!PyArg_ParseTuple(arguments, "OOp", &handle, &x, &omits_nan)) return NULL;
+    add_function *add_elements = omits_nan ? st_sketch_add_omitting_nan : st_sketch_add;
     st_sketch *sketch = st_py_handle_object(handle, type);
     if (sketch == NULL) return NULL;
     if (PyFloat_Check(x) || PyLong_Check(x)) {
         double number;
-        return st_py_read_number(x, "x", &number) < 0 ? NULL : none_if_ok(state, st_sketch_add(sketch, ST_F64, &number, 1, 1));
+        return st_py_read_number(x, "x", &number) < 0 ? NULL : none_if_ok(state, add_elements(sketch, ST_F64, &number, 1, 1));
     }
     if (st_py_array_import(state, x, "x", 0, &array) < 0) return NULL;
     const st_status status = st_py_rows_open(&array, ST_PY_FLAT, &row);
     if (status == ST_OK && row.cols > FEW)
-        result = add_many(state, sketch, &array, &row);
+        result = add_many(state, sketch, add_elements, &array, &row);
     else
-        result = none_if_ok(state, status == ST_OK ? st_sketch_add(sketch, array.dtype, row.data, row.cols, row.col_stride) : status);
+        result = none_if_ok(state, status == ST_OK ? add_elements(sketch, array.dtype, row.data, row.cols, row.col_stride) : status);
     st_py_rows_close(&row);
     st_py_array_release(&array);
     return result;
@@ -147,7 +152,7 @@ static PyObject *from_bytes(PyObject *module, PyObject *data) {
 
 PyMethodDef st_py_sketch_functions[] = {
     {"sketch_open", open_sketch, METH_O, "A handle of an empty sketch with this relative error."},
-    {"sketch_add", add, METH_VARARGS, "Counts a number, or all elements of an array."},
+    {"sketch_add", add, METH_VARARGS, "Counts a number, or all elements of an array. The third argument skips NaN."},
     {"sketch_merge", merge, METH_VARARGS, "Adds the counts of the second sketch to the first."},
     {"sketch_quantiles", quantiles, METH_VARARGS, "Return one or several quantiles, given a method and a NaN policy."},
     {"sketch_info", describe_sketch, METH_O, "The error, and the number of elements."},
