@@ -3,8 +3,6 @@
 import sys
 import warnings
 
-from .exports import set_module
-
 
 def warn_caller(message: str, category: type[Warning] = UserWarning) -> None:
     """Issue a warning at the line that called into this package."""
@@ -12,13 +10,6 @@ def warn_caller(message: str, category: type[Warning] = UserWarning) -> None:
     while frame.f_back is not None and frame.f_globals.get("__name__", "").startswith("spiraltorch."):
         frame, level = frame.f_back, level + 1
     warnings.warn(message, category, stacklevel=level)
-
-
-class ArgumentWarning(UserWarning):
-    """A call gets an answer, but probably not the one that was meant. The message names the argument, and what to pass instead."""
-
-
-set_module("spiraltorch", ArgumentWarning)
 
 
 class ArgumentError(ValueError, RuntimeError):

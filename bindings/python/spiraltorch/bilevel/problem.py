@@ -14,7 +14,7 @@ from .._tensor.random import get_rng_state, set_rng_state
 from .._tensor.tensor import Tensor
 from . import _nested
 
-__all__ = ["ConvergenceError", "ConvergenceWarning", "Report"]
+__all__ = ["ConvergenceError", "Report"]
 
 Gradients = list[Tensor | None]
 
@@ -49,10 +49,6 @@ class ConvergenceError(ArithmeticError):
     def __init__(self, message: str, report: Report | None = None) -> None:
         super().__init__(message)
         self.report = report
-
-
-class ConvergenceWarning(RuntimeWarning):
-    """Warns that a hyperparameter gradient has not settled, and may be far off."""
 
 
 class Snapshot(typing.NamedTuple):
