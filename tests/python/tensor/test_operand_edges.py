@@ -143,3 +143,19 @@ def test_errors_of_autograd_name_the_cause():
     for module in (st.autograd, st.utils):
         with pytest.raises(AttributeError, match="does not implement"):
             _ = module.profiler
+
+
+@pytest.mark.parametrize("number", [numpy.float32(2.5), numpy.int64(2)])
+def test_numpy_scalars_are_fill_values(number):
+    x, index = st.zeros(2), st.tensor([1])
+    for filled in x.scatter(0, index, number), x.scatter(0, index, value=number), x.index_fill(0, index, number):
+        assert described(filled) == (st.float32, [0, number])
+
+
+@pytest.mark.parametrize("loss", [F.mse_loss, F.binary_cross_entropy_with_logits])
+@pytest.mark.parametrize("kind, target_kind", [(st.float32, st.float64), (st.float64, st.float32)])
+def test_a_mean_loss_takes_targets_of_another_precision(loss, kind, target_kind):
+    x, target = st.tensor([0.5, -2], dtype=kind, requires_grad=True), st.tensor([0, 1], dtype=target_kind)
+    found, expected = loss(x, target), loss(x.double(), target.double())
+    st.testing.assert_close(found, expected, rtol=1e-6, atol=0)
+    st.testing.assert_close(st.autograd.grad(found, x), st.autograd.grad(expected, x))

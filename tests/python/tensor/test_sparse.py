@@ -107,6 +107,12 @@ def test_a_sparse_buffer_survives_save_and_load(assign, weights_only):
     assert st.load(saved(source), weights_only=False)(x).equal(source(x))
 
 
+def test_the_size_of_a_state_with_a_sparse_buffer():
+    entries = Graph(st.eye(2)).state_dict().values()
+    assert sum(each.nelement() * each.element_size() for each in entries) == 40
+    assert sorted((each.ndimension(), each.itemsize) for each in entries) == [(1, 4), (2, 4), (2, 4)]
+
+
 def test_a_state_may_lack_a_sparse_buffer_but_not_change_its_kind():
     module, state = Graph(st.eye(2)), nn.Linear(2, 2).state_dict()
     assert module.load_state_dict(state) == ([], []) and module.adjacency.to_dense().equal(st.eye(2))

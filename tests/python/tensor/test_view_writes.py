@@ -50,7 +50,8 @@ EXPANDED = "e = base.expand(2, 3); i = t([0, 2]); mask = t([[1, 0, 0], [0, 0, 1]
     ("e.index_fill_(0, t([1]), 7)", [7, 7, 7]), ("e.index_put_((t([0, 1]), t([0, 0])), t([7.0, 8]), accumulate=True)", [16, 2, 3]),
     ("e.fill_diagonal_(7)", [7, 7, 3]), ("e.tril_()", [1, 0, 0]), ("e.triu_()", [0, 2, 3]), ("F.threshold(e, 2, 0, True)", [0, 0, 3]),
     ("e.apply_(lambda value: 7)", [7, 7, 7]), ("e.copy_(e)", [1, 2, 3]), ("e[:0].add_(1)", [1, 2, 3]), ("nn.init.ones_(e)", [1, 1, 1]),
-    ("st.full((2, 3), 7.0, out=e)", [7, 7, 7]),
+    ("st.full((2, 3), 7.0, out=e)", [7, 7, 7]), ("e.copy_(e.detach())", [1, 2, 3]), ("e[:, 1:] = e[:, 1:]", [1, 2, 3]),
+    ("m = nn.Module(); m.register_buffer('e', e); m.load_state_dict(m.state_dict())", [1, 2, 3]),
 ])
 def test_writes_that_pytorch_accepts_reach_the_base_of_an_expanded_tensor(statement, expected):
     names = {**NAMES, "base": st.tensor([1.0, 2, 3])}
@@ -64,6 +65,7 @@ def test_writes_that_pytorch_accepts_reach_the_base_of_an_expanded_tensor(statem
     "e.relu_()", "F.leaky_relu(e, inplace=True)", "e.cumsum_(1)", "e.data.uniform_()", "e.data.normal_()", "e.masked_scatter_(mask, rows)",
     "e.index_add_(1, i, rows[:, :2])", "e.scatter_(1, i[:, None], 7)", "e.put_(i, rows[0, :2])", "st.add(rows, 1, out=e)",
     "e.view(6)[0] = 7", "base.unfold(0, 2, 1).view(4)[1] = 7", "e.view(6).view(2, 3).t().view(6).zero_()",
+    "e[:, :2] = e[:, 1:]", "st.sum(rows, 1, out=e[:, 0])",
 ])
 def test_other_writes_to_elements_that_share_memory_raise(statement, requires_grad):
     base = st.tensor([1.0, 2, 3], requires_grad=requires_grad) * 1

@@ -15,6 +15,7 @@ from .._core.dtypes import float32, int64, numpy, real_array
 from .._core.grad_mode import no_grad, tracks_grad
 from .._core.masks import unmasked_array
 from . import ops, views
+from .copying import layout_of
 from .fallback import to_device
 from .operators.primitives import check_fill_value, check_truncation, lost_part
 from .ops import Tensor
@@ -297,7 +298,8 @@ def put(x: Tensor, index: object, value: object, kind: int) -> None:
     if target._overlaps and advanced:
         target, advanced = views.distinct(target), _distinct_positions(target, advanced)
     elif target._overlaps and kind == _SET:
-        if value is target:
+        is_alias = isinstance(value, Tensor) and not tracks_grad(target, value) and layout_of(value) == layout_of(target)
+        if is_alias or value is target:  # as when a module loads its own state
             return
         if not getattr(value, "ndim", isinstance(value, (list, tuple, range))):  # one number fills the base
             target = views.distinct(target)

@@ -65,7 +65,7 @@ class SparseTensor:
         raise TypeError("this operation does not support sparse tensors; call to_dense() first")
 
     def __getattr__(self, name: str) -> typing.Any:
-        if name in ("dtype", "device", "is_floating_point", "is_complex", "requires_grad", "is_leaf", "_device",
+        if name in ("dtype", "device", "is_floating_point", "is_complex", "requires_grad", "is_leaf", "_device", "element_size", "itemsize",
                     "is_cpu", "is_cuda", "is_ipu", "is_maia", "is_meta", "is_mps", "is_mtia", "is_vulkan", "is_xla", "is_xpu"):
             return getattr(self._entries, name)
         if name in ("bfloat16", "clone", "cpu", "cuda", "detach", "double", "float", "half", "long", "neg", "to", "type", "type_as"):
@@ -127,6 +127,8 @@ class SparseTensor:
     def numel(self) -> int:
         """Return the number of elements, including those that are not stored."""
         return math.prod(self._shape)
+
+    ndimension, nelement = dim, numel
 
     def sparse_dim(self) -> int:
         """Return the number of leading axes that the coordinates index."""

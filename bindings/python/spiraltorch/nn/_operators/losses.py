@@ -66,6 +66,11 @@ def _check_broadcasts(x: Tensor, **factors: OptionalTensor) -> None:
             raise ArgumentError(f"{name}: has shape {factor._shape}, which cannot be broadcast to the shape of x, {x._shape}")
 
 
+def _mixes_floats(x: Tensor, target: Tensor) -> bool:
+    """Whether one is float32 and the other float64, as labels from NumPy are. The fused operations do not promote."""
+    return (getattr(x, "_kind", ""), getattr(target, "_kind", "")) in (("float32", "float64"), ("float64", "float32"))
+
+
 def _check_probabilities(x: Tensor, target: Tensor) -> None:
     """Raise ValueError unless all elements are from 0 to 1. A GPU is waited for once."""
     extremes = [x.amin(), x.amax(), target.amin(), target.amax()]
@@ -95,7 +100,7 @@ def mse_loss(x: Tensor, target: Tensor, size_average: bool | None = None, reduce
     reduction = reduction_of(reduction, size_average, reduce)
     if reduction == "mean" and weight is None and (has_integers(x) or has_integers(target)):
         return ops._as_float(_errors(widened(x), widened(target))).square().mean()  # as floats, the squares cannot wrap around
-    if reduction == "mean" and weight is None and x._shape == target._shape and x.numel():
+    if reduction == "mean" and weight is None and x._shape == target._shape and x.numel() and not _mixes_floats(x, target):
         return ops._run(ops._MEAN_SQUARED_ERROR, x, target)
     if weight is None:  # with a weight, PyTorch accepts narrow integers, and wraps around
         x, target = widened(x), widened(target)
@@ -176,7 +181,7 @@ def binary_cross_entropy_with_logits(x: Tensor, target: Tensor, weight: Optional
     """
     reduction = reduction_of(reduction, size_average, reduce)
     any_integers = has_integers(x) or has_integers(target)  # the fused operation takes only floats
-    if weight is None and pos_weight is None and reduction == "mean" and x.numel() and not any_integers:
+    if weight is None and pos_weight is None and reduction == "mean" and x.numel() and not (any_integers or _mixes_floats(x, target)):
         return ops._run(ops._BINARY_CROSS_ENTROPY, x, target)
     check_target(x, target)
     _check_broadcasts(x, weight=weight, pos_weight=pos_weight)
