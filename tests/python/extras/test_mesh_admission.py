@@ -110,6 +110,22 @@ def test_a_newcomer_from_other_weights_raises_and_the_mesh_goes_on(make, tmp_pat
     numpy.testing.assert_allclose(models, [weights(0) + 1, weights(0) + 1, weights(1)], atol=1e-6)
 
 
+@pytest.mark.filterwarnings("ignore:.*was rejected")
+def test_settle_names_a_refused_caller_that_has_left(make):
+    model = weights(0)
+    hub = make([model], 0, ANY, share=1, patience=HANG_SECONDS)
+    model += 2
+    newcomer = make([weights(1)], 1, None, [hub.address])
+    with pytest.raises(ConnectionError):
+        relay_until(lambda: False, hub, newcomer)
+    relay_until(lambda: hub.refused, hub)
+    newcomer.close()
+    hub._links.patience = 0.05
+    relay_until(lambda: not hub._links.others, hub)
+    with pytest.warns(RuntimeWarning, match="found no peers: agent 1 started from other weights"):
+        hub.settle(timeout=HANG_SECONDS)
+
+
 def test_a_first_step_raises_for_another_shape(make):
     value, hub = numpy.zeros(2), make([numpy.zeros(3)], 0, ANY)
     caller = make([value], 1, None, [hub.address], share=1, patience=HANG_SECONDS)

@@ -100,6 +100,7 @@ class Links:
         self._layout = layout  # None: tensors are matched by position
         self._permutations: dict[str | None, Permutation] = {}  # by the dialed address
         self.lost: set[int] = set()  # who was given up, and has not come back
+        self.unrelated: set[int] = set()  # who was refused for its initial weights, and has not come back with others
         self.others: dict[int, _Other] = {}
         self.unanswered = {address: _Other(Route(address)) for address in carrier.sockets if address}
         self.found: dict[str, int] = {}  # who answered where
@@ -269,7 +270,11 @@ class Links:
                 raise
             self.refused += 1  # the agents tell each other of this refusal themselves
             warn_caller(f"agent {self.id}: agent {neighbour} was rejected: it {UNRELATED}", RuntimeWarning)
-        if neighbour in status_of(self.core).links:
+        if link := status_of(self.core).links.get(neighbour):
+            if link.is_refused:
+                self.unrelated.add(neighbour)
+            else:
+                self.unrelated.discard(neighbour)
             other = self.others.setdefault(neighbour, _Other(route))
             self.lost.discard(neighbour)
             other.route, other.life, other.heard_at, other.silence, self.alone = route, life, self.now, 0.0, self.patience

@@ -57,6 +57,11 @@ def _number(given: int, name: str) -> int:
     return operator.index(given)
 
 
+def _living_agents() -> list[Agent]:
+    """Return the open agents of this process. A forked child also inherits its parent's, which it does not step."""
+    return [agent for entry in _agents.copy() if (agent := entry()) is not None and agent._process == os.getpid()]
+
+
 def _close(carrier: Carrier, process: int, entry: weakref.ref[Agent]) -> None:
     _agents.remove(entry)
     if os.getpid() == process:  # a forked child, such as a loader's worker, has none of libzmq's threads
@@ -127,7 +132,10 @@ class Agent:
         self.id, self._weights, self._run = _number(id, "id"), Weights(model), _number(run, "run")
         self._warned: set[str] = set()
         self._created, self._process = time.monotonic(), os.getpid()
+        self._mesh = self._run, self._weights.count  # the same in all its processes
         self._thread: threading.Thread | None = None  # of the latest step
+        self._may_wait = bool(waits and share)
+        self._trained_at = -math.inf  # when the latest training step ended, unless the agent has settled since
         patience, always_averages = min(patience, 1e9), joins is not None and not joins
         buffers = self._weights.read(self._weights.tensors())
         with self._naming(buffers):
@@ -222,16 +230,24 @@ class Agent:
 
     def _takes_turns(self) -> bool:
         """Return whether this thread may also have to step another agent of this mesh, which would stand still during a wait."""
-        mesh = self._process, self._run, self._weights.count
-        others = (each for entry in _agents.copy() if (each := entry()) is not None and each.id != self.id)
-        return any((each._process, each._run, each._weights.count) == mesh and each._thread in (None, self._thread) for each in others)
+        return any(each._mesh == self._mesh and each.id != self.id and each._thread in (None, self._thread) for each in _living_agents())
+
+    def _is_paced_by_another_mesh(self) -> bool:
+        """Return whether this thread also trains an agent of another mesh, which does the waiting for both.
+
+        An agent reports its progress only during its own steps. So two processes that waited in different meshes could wait for each other.
+        """
+        recently = time.monotonic() - self._links.patience
+        return any(each._mesh < self._mesh and each._may_wait and each._thread is self._thread and each._trained_at > recently
+                   for each in _living_agents())
 
     def step(self, updates: int = 1) -> None:
         """Apply received updates to the model, and send the local changes. Call it after each optimizer step.
 
         It waits, and keeps exchanging, while this agent is about two exchanges ahead of a neighbor. The first training step also waits for
         the neighbors to answer, and for a first caller. No wait outlasts `patience` without progress. Agents of one mesh that are stepped
-        by the same thread never wait.
+        by the same thread never wait. If a thread trains several models, only the agent with the lowest `run`, and then the smallest model,
+        waits. Do not wait for another agent by other means, such as a barrier, without calling `settle` first.
 
         updates: the number of optimizer steps since the last call. With 0, the agent only relays, and holds up nobody.
 
@@ -241,7 +257,7 @@ class Agent:
         """
         if not hasattr(updates, "__index__") or not 0 <= operator.index(updates) < 1 << 63:
             raise ValueError(f"updates: {updates!r}; give the number of optimizer steps since the last call")
-        began, is_done = time.monotonic(), False
+        began, is_done, trains = time.monotonic(), False, updates > 0
         _engine.agent_expect(self._core, self._links.expects_someone())
         try:
             while not is_done:
@@ -250,12 +266,14 @@ class Agent:
                 updates = 0
         finally:
             _engine.agent_end_wait(self._core)
+        if trains:
+            self._trained_at = time.monotonic()
 
     def _keep_in_step(self, began: float) -> bool:
         """Exchange once, and then until the wait is over or a new step must advance the clock. Returns whether the wait is over."""
         links = self._links
         step_ends = time.monotonic() + min(_MAX_CLOCK_LAG * (time.monotonic() - self._created), links.patience / 16)
-        if status_of(self._core).must_wait and self._takes_turns():
+        if status_of(self._core).must_wait and (self._takes_turns() or self._is_paced_by_another_mesh()):
             _engine.agent_end_wait(self._core)
         while True:
             links.exchange()
@@ -290,6 +308,7 @@ class Agent:
         deadline = math.inf if timeout is None else time.monotonic() + timeout
         patient_until = time.monotonic() + self._links.patience if status_of(self._core).is_joining else math.inf
         has_announced, is_done, checks_frozen = False, False, True
+        self._trained_at = -math.inf
         try:
             while not is_done:
                 with self._stepping(0, checks_frozen):
@@ -337,7 +356,7 @@ class Agent:
     def _report_missing(self) -> None:
         links = self._links
         missed = [f"agent {each} timed out" for each in sorted(links.lost)]
-        missed += [f"agent {link.id} started from other weights" for link in status_of(self._core).links.values() if link.is_refused]
+        missed += [f"agent {each} started from other weights" for each in sorted(links.unrelated)]
         for address in links.unanswered:
             why = links.carrier.dialings[address].failure
             missed.append(f"no response from {address} (is it running, and are address and keys right?){why and ': ' + why}")
