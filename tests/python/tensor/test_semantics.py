@@ -199,3 +199,9 @@ def test_types_and_texts():
     assert x.grad.tolist() == [0.5, 0.5, 0]
     x.data = st.zeros(2, dtype=st.float64)
     assert (x.shape, x.dtype, x.requires_grad) == ((2,), st.float64, True)
+
+
+def test_a_flat_parameter_stays_a_parameter_when_it_is_flattened():
+    layer = st.nn.Linear(2, 2)
+    layer.bias = layer.bias.flatten()
+    assert list(layer.state_dict()) == ["weight", "bias"] and layer.bias.ravel() is not layer.bias and st.ones(()).flatten().shape == (1,)
