@@ -14,10 +14,11 @@ RECORDS = [pytest.param(release, name, record, id=f"{release.name}-{name}") for 
            for name, record in json.loads((release / "objects.json").read_text(encoding="utf-8")).items()]
 NEWEST = [each for each in RECORDS if each.values[0] == RECORDED[-1]]
 PICKLED = [each for each in RECORDS if each.values[2]["pickled"]]
-# Recorded attributes that are no part of the stored content: second names, and what a loader derives from its other attributes.
+# Recorded attributes that are no part of the stored content: second names, what a loader derives from its other attributes, and a
+# factor of an agent, which cannot be pickled.
 NOT_STORED = {"nn.Flatten": {"first", "last"}, "nn.LayerNorm": {"shape"}, "nn.MaxPool2d": {"size"},
               "nn.MultiheadAttention": {"heads", "width"}, "data.DataLoader": {"batch_sampler"},
-              "data.DataLoader.shuffled": {"batch_sampler"}}
+              "data.DataLoader.shuffled": {"batch_sampler"}, "mesh.Agent": {"scale"}}
 # Record 12 made these with other seeded numbers or defaults than new objects have.
 OTHER_DEFAULTS = {f"12-{name}" for name in """
     Generator data.DataLoader data.DataLoader.shuffled data.RandomSampler nn.Conv2d nn.ConvTranspose2d nn.LazyConv2d nn.LazyConvTranspose2d

@@ -12,7 +12,6 @@ import typing
 from .. import _engine
 from .._core.dtypes import float64, numpy
 from .._core.grad_mode import tracks_grad
-from . import indexing
 from .fallback import to_device
 from .operators.primitives import MAX, computing_dtype
 from .operators.sorting import INTERPOLATIONS, OMIT_NAN
