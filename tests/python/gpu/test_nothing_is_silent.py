@@ -34,7 +34,7 @@ DOWNLOADING = {
     "the caller asks for a copy, a file or a report": "_io/stored_dtypes _tensor/copying _tensor/tensor _tensor/self_check _gpu/report "
     "cuda/__init__ nn/module optim/riemannian testing tuning utils/tensorboard/__init__",
     "they send tensors to other processes": "distributed/__init__ mesh/_weights nn/parallel",
-    "they read PyTorch's tensors": "_hyperbolic/arguments _inputs/plain _select/groups fft transformers",
+    "they read PyTorch's tensors": "_hyperbolic/arguments _inputs/plain _search/sparse_filters _select/groups fft transformers",
     "the manual lists their waits": "_gpu/sampling _tensor/gpu_multinomial _tensor/quantile _tensor/sampling _tensor/sparse nn/utils/rnn "
     "_tensor/operators/lu bilevel/_implicit bilevel/problem models/_generation models/_text_models models/encoder",
 }
