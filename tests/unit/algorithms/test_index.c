@@ -246,7 +246,7 @@ static void compare(st_index *index, const model *of, int32_t metric, st_random 
     assert_int_equal(count_of(index), of->count);
     assert_int_equal(st_nearest(NULL, &request, queries, of->rows, rows, expected), ST_OK);
     assert_int_equal(st_index_search(NULL, index, &request, queries, ids, values), ST_OK);
-    for (int64_t i = 0; i < QUERIES * count; i++) assert_int_equal(ids[i], of->ids[rows[i]]);
+    for (int64_t i = 0; i < QUERIES * count; i++) assert_int_equal(ids[i], rows[i] < 0 ? -1 : of->ids[rows[i]]);
     assert_memory_equal(values, expected, (size_t)(QUERIES * count) * sizeof *values);
 }
 
