@@ -332,7 +332,7 @@ SHORT_GROUP = np.array([0, 0, 1])
 
 
 @pytest.mark.parametrize("is_sorted", [True, False])
-@pytest.mark.parametrize("dtype", ["f2", "f4", "f8", "M8[s]"])
+@pytest.mark.parametrize("dtype", ["f2", "f4", "f8", "M8[ns]"])
 def test_numpy_results_pad_with_nan(dtype, is_sorted):
     x = np.array([-1, -2, -3]).astype(dtype)
     results = [st.topk(x, 2, sorted=is_sorted, by=SHORT_GROUP), st.bottomk(x, 2, sorted=is_sorted, offsets=[0, 2, 3]),
