@@ -9,6 +9,7 @@ import typing
 
 from .. import _engine
 from .._core import units
+from .._core.devices import is_own_device
 from .._core.dtypes import dtype, float32, float64, numpy, real_array
 from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
@@ -58,15 +59,10 @@ def _statistic(found: typing.Any, x: Tensor) -> Tensor:
     return result if x._device is None else result.to(x.device)
 
 
-def _is_own_device(x: Tensor, device: typing.Any) -> bool:
-    """Whether the option `device` leaves a GPU tensor where it is."""
-    return device in (None, "auto", x._device) or f"{device}:0" == x._device
-
-
 def _gpu_rows(x: Tensor, lo: typing.Any, hi: typing.Any, dim: typing.Any,
               words: typing.Mapping[str, typing.Any]) -> tuple[Tensor, int] | None:
     """Return the tensor and the axis from which its GPU selects ranks [lo, hi), or None if the call needs the host or is invalid."""
-    if x._device is None or x.dtype.is_complex or words.get("lengths") is not None or not _is_own_device(x, words.get("device")):
+    if x._device is None or x.dtype.is_complex or words.get("lengths") is not None or not is_own_device(x, words.get("device")):
         return None
     if words.get("nan") not in (None, "greatest", "least", "last"):
         return None
@@ -141,7 +137,7 @@ def _are_plain(x: Tensor, words: typing.Mapping[str, typing.Any]) -> bool:
     keepdim, keepdims = words.get("keepdim", False), words.get("keepdims", ...)
     keeps_plainly = keepdim in (False, True) and (keepdims is ... or (type(keepdims) is bool and not keepdim))
     others = [each for name, each in words.items() if name not in ("keepdim", "keepdims", "device")]
-    return keeps_plainly and _is_own_device(x, words.get("device")) and all(each is None for each in others)
+    return keeps_plainly and is_own_device(x, words.get("device")) and all(each is None for each in others)
 
 
 def _quantile(x: Tensor, q: typing.Any, dim: int | None = None, *, method: typing.Any = "linear", nan: typing.Any = "propagate",
