@@ -32,9 +32,10 @@ def _tensor_rows(tensor: typing.Any, name: str) -> tuple[NDArray, NDArray, NDArr
     entries = (entries if entries.is_sparse else entries.to_sparse_coo()).coalesce()
     coordinates, values = entries.indices().numpy(), entries.values()
     rows = coordinates[0] if len(tensor.shape) == 2 else np.zeros_like(coordinates[0])
-    starts = rows.searchsorted(np.arange((tensor.shape[0] if len(tensor.shape) == 2 else 1) + 1))
-    is_set = (values != 0).numpy()  # NumPy lacks some of the dtypes
-    return starts, coordinates[-1], is_set if str(values.dtype).endswith("bool") else is_set.view("uint8")
+    order = rows.argsort(kind="stable")  # PyTorch 1.13 calls the entries of a CSC tensor coalesced, although they are in column order
+    starts = rows[order].searchsorted(np.arange((tensor.shape[0] if len(tensor.shape) == 2 else 1) + 1))
+    is_set = (values != 0).numpy()[order]  # NumPy lacks some of the dtypes
+    return starts, coordinates[-1][order], is_set if str(values.dtype).endswith("bool") else is_set.view("uint8")
 
 
 def columns_of(matrix: typing.Any, name: str, length: int, is_one_list: bool) -> tuple[NDArray, NDArray | None]:
