@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import numpy
 import pytest
+from doc_examples import page_examples, run_examples
 
 import spiraltorch as st
 from spiraltorch import fft
@@ -190,6 +191,10 @@ def test_fractional(n):
     numpy.testing.assert_allclose(fft.dfrft(fft.dfrft(x, 0.7), 0.5), fft.dfrft(x, 1.2), atol=1e-11)
     with pytest.raises(ValueError, match="order"):
         fft.frft(x, numpy.inf)
+
+
+def test_the_changelog_inverts_a_stored_transform():
+    assert run_examples(page_examples("frft")) == (0, 4)
 
 
 def test_derivatives():
