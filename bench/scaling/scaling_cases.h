@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* scaling_cases.h - the calls whose scaling is measured. They use only the public API, so that they also link with earlier releases. */
+/* scaling_cases.h - the calls whose scaling is measured. They use only the public API, so that they also link with a baseline. */
 #ifndef ST_BENCH_SCALING_CASES_H
 #define ST_BENCH_SCALING_CASES_H
 

@@ -92,16 +92,15 @@ class Engine:
     def timer(self, plan: Plan, *, keeps_kernel: bool = False) -> Timer:
         repetitions, ns = 1, ctypes.c_double()
         trace = Trace(ctypes.sizeof(Trace), 1)
-        is_traced = keeps_kernel and hasattr(self.library, "st_trace_begin")  # kernels of earlier releases never switch
 
         def run() -> float:
             nonlocal repetitions
-            if is_traced:
+            if keeps_kernel:
                 self.call("st_trace_begin", ctypes.byref(trace))
             start = time.thread_time_ns()
             self.call("st_trial_run", self.trial, ctypes.byref(plan), ctypes.c_int64(repetitions), ctypes.byref(ns))
             each = min(ns.value, (time.thread_time_ns() - start) or ns.value) / repetitions  # without the time that other processes took
-            if is_traced:
+            if keeps_kernel:
                 self.library.st_trace_end()
             repetitions = max(repetitions, int(SAMPLE_NS / each))
             return each

@@ -47,7 +47,7 @@ class GradScaler:
     PyTorch's arguments about the scale, such as `init_scale`, have no effect.
     """
 
-    _enabled = False  # in pickles of earlier releases
+    _enabled = False  # for a pickle without this attribute
     _growth_factor, _backoff_factor, _growth_interval = 2.0, 0.5, 2000  # only stored
     # For the id of an optimizer and a device, whether the gradients that unscale_ has seen are finite. Only step waits for these tensors.
     _are_finite: typing.Mapping[int, dict[object, typing.Any]] = types.MappingProxyType({})

@@ -23,7 +23,7 @@
  *
  * A rewrite's first record has the history of the file that it replaces in `earlier`, and an appended record has its writer's id there.
  * The first part has nothing to remove, so its `removed` section lists stamps (index_history.h), oldest first, as pairs of a writer's id
- * and a negated save number. Releases up to 0.5.0 skip these: they apply that section only if all ids ascend from 0.
+ * and a negated save number.
  */
 #ifndef ST_INDEX_INDEX_FORMAT_H
 #define ST_INDEX_INDEX_FORMAT_H
@@ -63,7 +63,7 @@ typedef struct st_part_record {
     uint64_t head; /* `check` of the head */
     union {
         st_file_history earlier; /* in the first part */
-        int64_t writer;          /* in later parts; 0 up to release 0.5.0 */
+        int64_t writer;          /* in later parts; 0 in files without writer ids */
     };
     uint64_t check;
 } st_part_record;

@@ -16,8 +16,8 @@
  * A copy, which is a save to another path, is stamped like a rewrite, so that it can be renamed over the original. It gets the stamps that
  * the index has taken in. The original may have more by then, for saves that the copy lacks.
  *
- * If the index knows no stamps, a copy starts a history and has none, so that equal indexes give equal files. Nor have the saves of
- * releases up to 0.5.0. For these, a rewrite keeps the checksums of the first two saves, which must match, and the number of saves, which
+ * If the index knows no stamps, a copy starts a history and has none, so that equal indexes give equal files. Nor have saves whose
+ * writer's id is 0. For these, a rewrite keeps the checksums of the first two saves, which must match, and the number of saves, which
  * must not have decreased.
  *
  * A rebuild from the same source would thus pass for the first save of the file that it replaces, and a backup of that file for its

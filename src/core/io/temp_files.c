@@ -22,8 +22,7 @@
 enum { MOST_NAMES = 4096, SYSTEM = 16, DAY = 24 * 60 * 60 };
 
 /*
- * The writer of ".spiraltorch-SYSTEM-NUMBER.part" holds a lock on it. ".spiraltorch-NUMBER.tmp" is not locked; older releases, which had no
- * locks, used that form for all temporary files.
+ * The writer of ".spiraltorch-SYSTEM-NUMBER.part" holds a lock on it. ".spiraltorch-NUMBER.tmp" is not locked.
  */
 static const char FRONT[] = ".spiraltorch-", LOCKED[] = ".part", UNLOCKED[] = ".tmp";
 enum { FRONT_LENGTH = sizeof FRONT - 1 };

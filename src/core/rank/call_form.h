@@ -2,8 +2,7 @@
 /*
  * call_form.h - the form of a selection: whether it is unsorted, and whether its rows have lengths. Each form has its own tuning results.
  *
- * Files record the form as a suffix of the device's name, as in "NVIDIA H100 unsorted lengths". Earlier releases take that for another
- * device. They would drop a new field when they rewrite a file, and apply the result to sorted calls.
+ * Files record the form as a suffix of the device's name, as in "NVIDIA H100 unsorted lengths".
  */
 #ifndef ST_RANK_CALL_FORM_H
 #define ST_RANK_CALL_FORM_H

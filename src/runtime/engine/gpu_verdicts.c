@@ -6,7 +6,7 @@
  *     failed wgpu NVIDIA GeForce RTX 4070
  *
  * A line that names a driver holds only for that driver. A failure names none, so only a later pass lifts it.
- * Lines of release 0.5.0 name none either.
+ * A pass that names none holds for every driver.
  */
 #include "engine/gpu_verdicts.h"
 

@@ -159,7 +159,7 @@ class Embedding:
         return f"<spiraltorch.Embedding of {len(self)} nodes, dim={self._points.shape[1]}{quality}>"
 
     def _key(self, name: object) -> object:
-        """Return a name as _numbers holds it. A pickle of an earlier release may hold a tensor itself."""
+        """Return a name as _numbers holds it. In a stored pickle, a name may be a tensor itself."""
         is_known = type(name).__hash__ is not None and name in self._numbers
         return name if is_known else _name_of(name)
 

@@ -22,7 +22,7 @@ class Grouped(collections.namedtuple("Grouped", "keys values indices")):
         Top-k gives a row for each selected element, with its value and its "position" in x; for a table, also with its "column".
 
         by, x, q: the arguments of the call, whose names and types replace the remembered ones. A result that was made by hand or by
-            _replace, or pickled by 0.6.0 or earlier, remembers none. It needs by, q if that was a sequence, and x for top-k, tables
+            _replace, or pickled without them, remembers none. It needs by, q if that was a sequence, and x for top-k, tables
             and times. Its keys must have run along axis 0. If k equals the number of groups, q=() tells that these are not quantiles.
 
         The result shares no memory with this tuple. Raises ValueError if one of these is needed, or if x had more than two axes.

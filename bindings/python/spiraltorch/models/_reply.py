@@ -35,7 +35,7 @@ class ReplyStream(Generator[str, None, None]):
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
-        """Streams were native generators in 0.3.0, and web frameworks recognize those with ``inspect.isgenerator``."""
+        """Pass for a generator, because web frameworks recognize a stream with ``inspect.isgenerator``."""
         return types.GeneratorType
 
     def __getattr__(self, name: str) -> Any:

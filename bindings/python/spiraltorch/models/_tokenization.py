@@ -21,7 +21,7 @@ def wordpiece_document(vocabulary: str, options: Mapping[str, Any]) -> dict[str,
     ids = {word: number for number, word in enumerate(vocabulary.removesuffix("\n").split("\n"))}
     names = {role: token_text(options.get(f"{role}_token")) or f"[{role.upper()}]" for role in ("pad", "unk", "cls", "sep", "mask")}
     added = {name: ids[name] for name in names.values() if name in ids}
-    if isinstance(options.get("added_tokens"), dict):  # the content of added_tokens.json, in the pickles of earlier releases
+    if isinstance(options.get("added_tokens"), dict):  # the content of added_tokens.json, as a stored pickle may have it
         added.update(options["added_tokens"])
     return {"version": "1.0",
             "added_tokens": [{"id": number, "content": name, "special": name in names.values(), "normalized": name not in names.values(),

@@ -179,7 +179,7 @@ class TokenizerSettings:
         if tokens != stored:
             self.options["added_tokens"] = list(tokens.values())
 
-        # The cache of an earlier release may lack the config. A class's defaults would then lowercase the input of a cased model.
+        # A stored cache may lack the config. A class's defaults would then lowercase the input of a cased model.
         if not self.config:
             return
         parts = {name: _entry(text, name) for name in ("normalizer", "pre_tokenizer", "post_processor")}

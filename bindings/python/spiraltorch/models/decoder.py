@@ -142,7 +142,7 @@ class Decoder(WithAdaptiveChildren, TextModel):
 
     @contextlib.contextmanager
     def _st_adapted_to(self, state: Mapping[str, Any], prefix: str) -> Iterator[None]:
-        """Earlier releases kept such a model tied. Their states mean the same model only if its output layer is tied again."""
+        """A state without lm_head.weight is of a tied model, so an optional output layer is tied again for it."""
         before = getattr(self, "lm_head", None)
         if not hasattr(before, "_st_is_optional"):
             self._st_untie_for(state, prefix)
@@ -168,12 +168,12 @@ class Decoder(WithAdaptiveChildren, TextModel):
 
     def take_companions(self, source: Source) -> None:
         """Locate the tokenizer, and read the chat templates, the special tokens and the tokens that end a text."""
-        tokenizer = self._st_read_tokenizer(source, warns=False)  # the cache of an earlier release may lack tokenizer_config.json
+        tokenizer = self._st_read_tokenizer(source, warns=False)  # a stored cache may lack tokenizer_config.json
         self._st_named_templates = _chat_template.read_templates(source, tokenizer.config)
         self.chat_template = self._st_named_templates.get("default")
         self._special_tokens = tokenizer.named
 
-        warns = self.config.get("model_type") != "gpt2"  # 0.3.0 did not cache this file for GPT-2
+        warns = self.config.get("model_type") != "gpt2"  # a stored cache of GPT-2 may lack this file
         ends = source.json("generation_config.json", is_needed=False, warns=warns).get("eos_token_id")
         ends = ends if isinstance(ends, list) else [ends]
         ends += [token for text, token in tokenizer.ids.items() if text == tokenizer.named.get("eos_token")]
