@@ -8,7 +8,8 @@ from project_paths import ROOT
 PATTERNS = ["README.md", "docs/**/*.md", "docs/man/*", "web/README.md", "examples/**/*"]
 SUFFIXES = {".md", ".1", ".c", ".h", ".cpp", ".py", ".ipynb", ".mjs", ".js", ".sh", ".jl", ".R", ".kdsl", ".txt"}
 FORMATS = ROOT / "docs/reference/file-formats.md"
-RELEASE = re.compile(r"(?<![\w.])0\.\d+\.0(?!\.?\d)|\b(?:earlier|older|previous|former)\s+releases?\b(?!\s+of\s+(?!SpiralTorch))", re.IGNORECASE)
+NUMBER = r"(?<![\w.])0\.\d+\.0(?!\.?\d)"
+RELEASE = re.compile(NUMBER + r"|\b(?:earlier|older|previous|former)\s+releases?\b(?!\s+of\s+(?!SpiralTorch))", re.IGNORECASE)
 # A caption runs to the end of its paragraph. That of the peers has their versions.
 CAPTION = re.compile(r"^(?:(?:Measured|Modeled|Simulated) with |Peers: ).*?(?=\n\n|\Z)", re.MULTILINE | re.DOTALL)
 
