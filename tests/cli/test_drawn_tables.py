@@ -190,6 +190,16 @@ def test_a_rule_beyond_the_limits_leaves_the_words():
     assert ranked(text, "-c", "c0", "--show", "c1") == [("1", 0)]
 
 
+@pytest.mark.parametrize("line_end", ["\n", " \r\n"])
+@pytest.mark.parametrize("form", ["markdown", "typed markdown", "psql", "mysql", "sqlite3", "polars"])
+def test_the_rest_of_a_row_has_no_border(form, line_end):
+    text = draw(form, [(87, 1, "up"), (19, 2, ""), (41, 3, "up")], ("ms", "year", "st")).replace("\n", line_end)
+    assert ranked(text, "-c", "ms", "--show", "3-") == [("up", 87), ("up", 41), ("", 19)]
+    assert ranked(text, "-c", "ms", "--by", "3-", "--each", "sum") == [("up", 128), ("", 19)]
+    first, _ = ranked(text, "-c", "ms", "--show", "2-")[0]
+    assert first.replace(" ", "") in ("1|up", "1│up", "1┆up")
+
+
 def test_a_box_beyond_the_limits_is_refused_if_cells_have_spaces():
     rows = [["city    ", *(f"c{n:<4}" for n in range(200))], ["New York", *(f"{n:<5}" for n in range(200))]]
     names, row = ("│ " + " │ ".join(cells) + " │\n" for cells in rows)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/memory.h"
+#include "delimited/aligned_rows.h"
 #include "delimited/log_chunk.h"
 #include "delimited/scalar_records.h"
 #include "delimited/unquote.h"
@@ -27,6 +28,18 @@ static st_status log_text(st_log_value field, const st_host *host, st_text_buffe
     return ST_OK;
 }
 
+/* Narrows the rest of a drawn row to its cells, without their padding and the border. */
+static void trim_border(const st_dialect *dialect, const char **text, size_t *length) {
+    enum { BOX_BAR_BYTES = 3 };
+    st_trim_blanks(text, length);
+    if (!dialect->outer_bars) return;
+    if (*length > 0 && (*text)[*length - 1] == '|')
+        *length -= 1;
+    else if (*length >= BOX_BAR_BYTES && st_is_box_bar(*text + *length - BOX_BAR_BYTES))
+        *length -= BOX_BAR_BYTES;
+    st_trim_blanks(text, length);
+}
+
 static st_status table_text(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, int32_t which, st_text_buffer *copy,
                             const char **text, size_t *length) {
     const st_dialect *dialect = rules->dialect;
@@ -36,6 +49,7 @@ static st_status table_text(const st_text_chunk *chunk, const st_record_rules *r
     }
     const int is_key = which >= dialect->show_count;
     if (which != ST_TEXT_NUMBER && dialect->takes[which] == ST_TAKES_AS_IT_STANDS) {
+        if (dialect->bars > 0) trim_border(dialect, text, length);
         if (is_key) st_trim_blanks(text, length);
         return ST_OK;
     }
