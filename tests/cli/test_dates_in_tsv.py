@@ -44,6 +44,13 @@ def test_words_after_a_number_get_the_error_of_csv(cells: list[str], column: str
     assert tsv == csv
 
 
+@pytest.mark.parametrize("count, time", [(1000000000, 0.25), (1, 12345678901)])
+def test_the_error_for_go_benchmarks_names_the_delimiter(count: int, time: float) -> None:
+    text = f"BenchmarkA-8\t{count:8}\t{time:10} ns/op\nBenchmarkB-8\t    5000\t      1234 ns/op\n"
+    assert "--delimiter blanks" in error("topk", "-c", 3, "--header", "no", input=text, status=1)
+    assert answer("topk", "-k", 1, "-c", 3, "--delimiter", "blanks", input=text)["values"] == [[max(time, 1234)]]
+
+
 def test_a_common_unit_is_read() -> None:
     assert run("topk", "-k", 1, "-c", "sampled", input=table("\t", ["5 kg", "12 kg"]), check=0).out == "0\t0\t1\t12\n"
 

@@ -158,6 +158,19 @@ static st_status fail_date(const st_cell_rules *rules, const char *where, const 
                    hint);
 }
 
+/* Whether the bad cell has several words, in a line that is aligned with both tabs and spaces, as Go's benchmarks are. */
+static int may_be_split_by_blanks(const st_text_chunk *chunk, const st_record_rules *rules, const char *cell, size_t length) {
+    st_trim_blanks(&cell, &length);
+    if (rules->log != NULL || rules->dialect->delimiter != '\t' || memchr(cell, ' ', length) == NULL) return 0;
+
+    const char *record;
+    size_t size;
+    st_text_chunk_record(chunk, rules, chunk->error_row, &record, &size);
+    for (size_t at = 1; at < size; at++)
+        if (record[at - 1] == '\t' && record[at] == ' ') return 1;
+    return 0;
+}
+
 /* Reports an error in the ranked cell. The message gives the file, line and field, and then the cause. */
 static st_status fail_cell(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, long long line) {
     const st_dialect *dialect = rules->dialect;
@@ -192,7 +205,8 @@ static st_status fail_cell(const st_text_chunk *chunk, const st_record_rules *ru
                        dialect->cells.cells == ST_CELLS_DATES ? "--type dmy or --type mdy, or --type ymd if a two-digit year comes first"
                        : dialect->cells.decimal == ','        ? "--decimal . or --thousands ."
                                                               : "--decimal , or --thousands ,");
-    return st_fail(ST_E_FORMAT, "%s: \"%s\" is %s", where, shown, advise(rules, cell, length));
+    return st_fail(ST_E_FORMAT, "%s: \"%s\" is %s%s", where, shown, advise(rules, cell, length),
+                   may_be_split_by_blanks(chunk, rules, cell, length) ? "; --delimiter blanks splits the line at spaces too" : "");
 }
 
 static st_status fail_time(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, long long line) {
