@@ -346,7 +346,10 @@ static int write_table(survey_run *run, const st_survey_model *model, int64_t *e
     run->has_earlier_table = !chosen->has_out && access(chosen->out, F_OK) == 0;
     const st_status status = run->has_earlier_table ? st_survey_merge_table(run->survey, &run->device, model, NULL, chosen->out, entries)
                                                     : st_survey_table(run->survey, &run->device, model, chosen->out, entries);
-    return status == ST_OK ? 0 : st_cli_fail("tune", "%s%s", st_last_message(), run->has_earlier_table ? merge_advice : "");
+    if (status == ST_OK) {
+        return 0;
+    }
+    return st_cli_fail("tune", "%s%s", st_last_message(), run->has_earlier_table ? merge_advice : "");
 }
 
 /* The table, the file to go on from, and the last word. */

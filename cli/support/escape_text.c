@@ -9,7 +9,7 @@ int st_utf8_character(const char *text, int64_t length, uint32_t *code) {
     const unsigned char *byte = (const unsigned char *)text;
     *code = byte[0];
     if (byte[0] < 0x80) return 1;
-    const int count = byte[0] >= 0xf0 ? 4 : byte[0] >= 0xe0 ? 3 : 2;
+    const int count = 2 + (byte[0] >= 0xe0) + (byte[0] >= 0xf0);
     if (byte[0] < 0xc2 || byte[0] > 0xf4 || count > length) return 0;
     *code = byte[0] & (0x7f >> count);
     for (int i = 1; i < count; i++) {

@@ -105,13 +105,22 @@ static st_status write_payload(st_agent *agent, st_link *link, st_message *messa
     }
 }
 
+static uint8_t flags_for(const st_agent *agent, const st_link *link) {
+    uint8_t flags = 0;
+    if (link->asks) flags |= ST_ASKS;
+    if (agent->options.joins) flags |= ST_JOINS;
+    if (link->took_back) flags |= ST_TOOK_BACK;
+    if (agent->part < agent->count) flags |= ST_SENDS_PARTS;
+    if (agent->arrays != NULL) flags |= ST_KNOWS_VERSION_3;
+    return flags;
+}
+
 static st_message_header header_for(const st_agent *agent, const st_link *link, int kind) {
     return (st_message_header){
         .magic = {'S', 'T', 'g', 'm'},
         .version = link->is_extended ? ST_EXTENDED_VERSION : 1,
         .kind = (uint8_t)kind,
-        .flags = (uint8_t)((link->asks ? ST_ASKS : 0) | (agent->options.joins ? ST_JOINS : 0) | (link->took_back ? ST_TOOK_BACK : 0) |
-                           (agent->part < agent->count ? ST_SENDS_PARTS : 0) | (agent->arrays != NULL ? ST_KNOWS_VERSION_3 : 0)),
+        .flags = flags_for(agent, link),
         .calm = (uint8_t)st_agent_calm(agent),
         .from = agent->options.id,
         .to = link->id,
@@ -126,12 +135,10 @@ static st_message_header header_for(const st_agent *agent, const st_link *link, 
 }
 
 static st_message_extension extension_for(const st_agent *agent, st_link *link) {
-    st_message_extension extension = {
-        .revision = agent->revision,
-        .seen = link->manifest.revision,
-        .traits = (uint16_t)((agent->has_names ? ST_HAS_NAMES : 0U) | (st_agent_keeps_flow(agent) ? ST_KEEPS_FLOW : 0U) |
-                             (agent->has_trained ? ST_HAS_TRAINED : 0U)),
-    };
+    st_message_extension extension = {.revision = agent->revision, .seen = link->manifest.revision};
+    if (agent->has_names) extension.traits |= ST_HAS_NAMES;
+    if (st_agent_keeps_flow(agent)) extension.traits |= ST_KEEPS_FLOW;
+    if (agent->has_trained) extension.traits |= ST_HAS_TRAINED;
     st_lineage_write(agent, link, &extension);
     st_waiting_write(agent, &extension);
     return extension;

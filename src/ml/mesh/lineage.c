@@ -83,10 +83,13 @@ static unsigned offer_for(const st_agent *agent, const st_link *link) {
 }
 
 void st_lineage_write(const st_agent *agent, st_link *link, st_message_extension *extension) {
-    extension->traits |=
-        (uint16_t)(offer_for(agent, link) | (link->has_declined ? 0U : ST_MAY_ADOPT) | (link->is_returning ? ST_SAW_RESTART : 0U) |
-                   (agent->sharing.always_averages ? ST_ALWAYS_AVERAGES : 0U) | (agent->sharing.takes_back ? ST_TAKES_BACK : 0U) |
-                   (agent->is_running ? ST_IS_RUNNING : 0U) | (link->is_refused ? ST_REFUSES : 0U));
+    extension->traits |= (uint16_t)offer_for(agent, link);
+    if (!link->has_declined) extension->traits |= ST_MAY_ADOPT;
+    if (link->is_returning) extension->traits |= ST_SAW_RESTART;
+    if (link->is_refused) extension->traits |= ST_REFUSES;
+    if (agent->sharing.always_averages) extension->traits |= ST_ALWAYS_AVERAGES;
+    if (agent->sharing.takes_back) extension->traits |= ST_TAKES_BACK;
+    if (agent->is_running) extension->traits |= ST_IS_RUNNING;
     extension->updates = agent->lineage.updates;
     extension->lineage = agent->lineage.id;
     extension->age = encode_age(age_of(agent, agent->lineage));

@@ -15,14 +15,22 @@ int st_link_is_agreed(const st_agent *agent, const st_link *link) {
     return st_link_has_current_manifest(link) && link->other_seen == agent->revision && agent->wanted == 0;
 }
 
+static uint32_t traits_of(const st_agent_array *array) {
+    uint32_t traits = 0;
+    if (array->is_double) traits |= ST_IS_DOUBLE;
+    if (array->is_statistic) traits |= ST_IS_STATISTIC;
+    if (array->is_frozen) traits |= ST_IS_FROZEN;
+    if (array->has_origin) traits |= ST_HAS_ORIGIN;
+    return traits;
+}
+
 size_t st_manifest_write(const st_agent *agent, char *payload) {
     for (size_t i = 0; i < agent->array_count; i++) {
         const st_agent_array *array = &agent->arrays[i];
         const st_manifest_entry entry = {.name = array->name,
                                          .checksum = array->checksum,
                                          .count = (uint32_t)array->count,
-                                         .traits = (array->is_double ? ST_IS_DOUBLE : 0U) | (array->is_statistic ? ST_IS_STATISTIC : 0U) |
-                                                   (array->is_frozen ? ST_IS_FROZEN : 0U) | (array->has_origin ? ST_HAS_ORIGIN : 0U),
+                                         .traits = traits_of(array),
                                          .origin = array->origin};
         memcpy(payload + i * sizeof entry, &entry, sizeof entry);
     }

@@ -40,7 +40,8 @@ static range at_corners(int32_t operation, range a, range b, range c) {
     int64_t work = 0;
     range result = constant(st_operate(operation, a.low, b.low, c.low, &work));
     for (int corner = varying; corner != 0; corner = (corner - 1) & varying) {
-        const double x = corner & 1 ? a.high : a.low, y = corner & 2 ? b.high : b.low;
+        const double x = corner & 1 ? a.high : a.low;
+        const double y = corner & 2 ? b.high : b.low;
         const double value = st_operate(operation, x, y, corner & 4 ? c.high : c.low, &work);
         result.low = fmin(result.low, value);
         result.high = fmax(result.high, value);

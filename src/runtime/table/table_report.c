@@ -52,11 +52,13 @@ static st_table_finding judge_entries(const st_table_entry *entry, int32_t count
     st_table_finding finding = {
         .struct_size = sizeof finding, .what = ST_FINDING_DEVICE, .entry = entry->number, .entries = count, .standing = standing};
     if (nearest != NULL && standing != ST_STANDING_UNNAMED) snprintf(finding.id, sizeof finding.id, "%s", nearest->id);
-    if (nearest != NULL && standing == ST_STANDING_SUBGROUPS)
-        snprintf(finding.why, sizeof finding.why, "sg is %s, but this device %s %s", entry->sg ? "true" : "false",
-                 entry->sg ? "lacks" : "has", nearest->caps.backend == ST_BACKEND_CPU ? "SIMD" : "subgroups");
-    else
+    if (nearest != NULL && standing == ST_STANDING_SUBGROUPS) {
+        const char *mismatch = entry->sg ? "true, but this device lacks" : "false, but this device has";
+        const char *feature = nearest->caps.backend == ST_BACKEND_CPU ? "SIMD" : "subgroups";
+        snprintf(finding.why, sizeof finding.why, "sg is %s %s", mismatch, feature);
+    } else {
         st_standing_text(standing, entry, nearest, finding.why);
+    }
     return finding;
 }
 
