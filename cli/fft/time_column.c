@@ -179,6 +179,14 @@ static int is_rounded(const timeline *line, const double *steps, double shortest
 /* Whether a step is that of the rate, in its unit of time or in thousandths, millionths and so on. */
 static int fits_rate(double step, double rate) { return rate > 0 && fabs(remainder(log(step * rate), log(1000))) < 0.005; }
 
+/* Whether a step is within 3% of that of a nominal rate, which may also be per minute, hour or day. */
+static int is_near_rate(double step, double rate) {
+    static const double units[] = {1, 24, 60, 1440, 3600, 86400};
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
+        if (fabs(remainder(log(step * rate / units[i]), log(1000))) < 0.03) return 1;
+    return 0;
+}
+
 /* Where steps are about whole numbers of the short ones, the span tells these best, as times are rounded and months differ. */
 static usual_step find_step(const timeline *line, double rate) {
     const size_t count = (size_t)line->column.times.count - 1;
@@ -209,7 +217,9 @@ static usual_step find_step(const timeline *line, double rate) {
     }
     const int is_grid = whole >= 0.9 * (double)count;
     const int has_gaps = is_grid && fits_rate(sum / shorts, rate) && !fits_rate(span / (double)count, rate);
-    usual_step usual = {median, has_gaps || near >= 0.9 * (double)count, is_grid, !has_gaps && is_rounded(line, steps, shortest, longest)};
+    /* Rounded times look like the loss of every third to sixth row. A rate tells them apart, since it is that of their mean step. */
+    const int is_lossy = has_gaps || (rate > 0 && counted > (double)count && !is_near_rate(span / (double)count, rate));
+    usual_step usual = {median, has_gaps || near >= 0.9 * (double)count, is_grid, !is_lossy && is_rounded(line, steps, shortest, longest)};
     if (usual.is_rounded || usual.is_grid) usual.step = span / (usual.is_rounded ? (double)count : counted);
     free(steps);
     return usual;

@@ -61,6 +61,26 @@ def test_peaks_refuse_gaps_that_the_rate_does_not_confirm():
     assert fft(without(A_FIFTH), "-c x --rate 24 --peaks 1 --time t")["peaks"][0][0]["frequency"] == pytest.approx(0.12 * 24)
 
 
+def hours(numbers):
+    return np.datetime64("2024-06-01T00:00:00") + numbers * np.timedelta64(1, "h")  # no clock is changed in these months
+
+
+@pytest.mark.parametrize("period", [3, 4, 5, 6])
+@pytest.mark.parametrize("rate, stamp", [(24, int), (24, hours), (7, int), (60, int), (12, int), (365.25, int)])
+def test_a_regular_loss_is_not_taken_for_rounding_in_any_unit(rate, stamp, period):
+    kept = np.delete(ROWS, ROWS[2::period])
+    text = table(map(stamp, kept), TONE[kept])
+    assert f"{2000 - len(kept)} of 2000 rows are lost" in error("fft", "-c", "x", "--rate", rate, input=text, status=1)
+    for time in ["--time t", *([""] if stamp is hours else [])]:
+        assert fft(text, f"-c x --rate {rate} --peaks 1 {time}")["peaks"][0][0]["frequency"] == pytest.approx(0.12 * rate, rel=1e-3)
+
+
+@pytest.mark.parametrize("rate, times", [(815, ROWS * 5 // 4), (48, ROWS * 5 // 4), (19.2, hours(ROWS * 5 // 4))],
+                         ids=["a nominal rate", "minutes", "hours"])
+def test_rounded_times_fit_a_rate_in_another_unit(rate, times):
+    assert strongest_density(table(times, TONE), f"-c x --rate {rate}") == pytest.approx(0.12 * rate, rel=0.02)
+
+
 @pytest.mark.parametrize("rate, times", [(800, ROWS * 5 // 4), (100, ROWS // 4 * 40 + ROWS % 4)], ids=["rounded", "bursts"])
 def test_rows_at_the_mean_rate_are_complete(rate, times):
     text = table(times, TONE)
