@@ -137,14 +137,15 @@ def test_an_agent_of_another_mesh_in_the_thread_does_not_end_the_wait(make, othe
     assert time.monotonic() - began > 0.25
 
 
+@pytest.mark.parametrize("run", [1, 0], ids=["another run", "twins"])
 @pytest.mark.parametrize("has_settled", [False, True])
-def test_a_thread_that_trains_two_models_waits_in_only_one_mesh(make, monkeypatch, has_settled):
+def test_a_thread_that_trains_two_models_waits_in_only_one_mesh(make, monkeypatch, has_settled, run):
     """Otherwise two processes can each wait in another mesh, for an agent that the other one is not stepping."""
     def interrupt(seconds):
         raise KeyboardInterrupt
 
     values = numpy.zeros((2, 1))
-    first, second = make([values[0]], 0, share=1), make([values[1]], 0, ANY, run=1, share=1, patience=HANG_SECONDS)
+    first, second = make([values[0]], 0, share=1), make([values[1]], 0, ANY, run=run, share=1, patience=HANG_SECONDS)
     monkeypatch.setattr(second._links.carrier, "wait", interrupt)
     values += 1
     first.step()

@@ -238,16 +238,17 @@ class Agent:
         An agent reports its progress only during its own steps. So two processes that waited in different meshes could wait for each other.
         """
         recently = time.monotonic() - self._links.patience
-        return any(each._mesh < self._mesh and each._may_wait and each._thread is self._thread and each._trained_at > recently
-                   for each in _living_agents())
+        agents = sorted(_living_agents(), key=lambda each: each._mesh)  # stable, so twin models stay in the order of their creation
+        return any(each._may_wait and each._thread is self._thread and each._trained_at > recently for each in agents[:agents.index(self)])
 
     def step(self, updates: int = 1) -> None:
         """Apply received updates to the model, and send the local changes. Call it after each optimizer step.
 
         It waits, and keeps exchanging, while this agent is about two exchanges ahead of a neighbor. The first training step also waits for
         the neighbors to answer, and for a first caller. No wait outlasts `patience` without progress. Agents of one mesh that are stepped
-        by the same thread never wait. If a thread trains several models, only the agent with the lowest `run`, and then the smallest model,
-        waits. Do not wait for another agent by other means, such as a barrier, without calling `settle` first.
+        by the same thread never wait. If a thread trains several models, only one agent waits: that with the lowest `run`, then the
+        smallest model, then the one created first. Do not wait for another agent by other means, such as a barrier, without calling
+        `settle` first.
 
         updates: the number of optimizer steps since the last call. With 0, the agent only relays, and holds up nobody.
 
