@@ -54,6 +54,8 @@ REFUSED = [
     ("id,x", "1,0.1%", "2,0.3", '"0.3" has no % among percentages', {"--null 0.3": "0.1"}),
     ("", "a=1 x=0.1%", "a=1 x=0.3", '"0.3" has no % among percentages', {"--null 0.3": "0.1"}),
     ("", "a 900 KB b", "a 2 GB b", "has another unit than the first size", {"--units": "2000000000"}),
+    ("id x unit", "a 900 KB", "a 2 GB", "has another unit than the first size", {"--units": "2000000000"}),
+    ("x name", "900 KB a", "2 GB a", "has another unit than the first size", {"--units": "2000000000"}),
     ("", "a 900 KiB", "a 2 GiB", "has another unit than the first size", {"--units": "2147483648"})]
 
 

@@ -61,6 +61,8 @@ def test_one_unit_needs_no_note(text):
     ("a 900 ms x\nb 2 ms y\n", [], ["900", "2"]),
     ("a 900 min x\nb 2 min y\n", [], ["900", "2"]),
     ("a 900 MB x\nb 2 GB y\n", ["--units"], ["2 GB", "900 MB"]),
+    ("a 900 MB x\nb 2 GB y\n", ["--units", "--show", 3], ["2 GB", "900 MB"]),
+    ("name size unit\na 900 MB\nbb 2 GB\n", ["--units"], ["2 GB", "900 MB"]),
 ])
 def test_a_unit_that_is_the_next_word(text, arguments, wanted):
     assert ranked(text, "-c", 2, *arguments) == (wanted, "")

@@ -177,11 +177,16 @@ static void find_units(const st_first_lines *lines, st_dialect *dialect) {
     /* A mix of sizes, times and other words, such as the countries GB, US and DE, is no column of units. */
     if (found.units < found.numbers && found.sizes > 0 && found.sizes < found.units) return;
     dialect->next_unit = found.first;
-    if (before != ST_TAKES_FIELD || dialect->has_header || is_shown(dialect, dialect->column + 1)) return;
-    if (dialect->cells.cells == ST_CELLS_NUMBERS && found.sizes == found.numbers && found.are_spelled)
-        st_dialect_doubt(dialect, ST_DOUBT_SIZE, "");
+    if (before != ST_TAKES_FIELD) return;
+
+    /* A word that is shown may be a label, as in the output of `uniq -c`. */
+    const int is_unit_shown = is_shown(dialect, dialect->column + 1);
+    const int has_only_sizes = found.sizes == found.numbers && found.are_spelled;
+    if (dialect->cells.cells == ST_CELLS_NUMBERS && has_only_sizes && !is_unit_shown) st_dialect_doubt(dialect, ST_DOUBT_SIZE, "");
     if (found.joined < found.numbers) return;
+
     const int are_sizes = dialect->cells.cells == ST_CELLS_UNITS && found.are_spelled; /* a later line may have another unit */
+    if ((dialect->has_header || is_unit_shown) && !(are_sizes && has_only_sizes)) return;
     if (are_sizes || (found.are_mixed ? found.are_spelled : found.measured == found.numbers)) *takes = ST_TAKES_UNIT;
 }
 
