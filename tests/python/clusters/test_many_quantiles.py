@@ -136,6 +136,16 @@ def test_groups_that_are_sent_withheld_or_read_again(seed, monkeypatch):
         assert same_bits(found.to_numpy(), of_each_group(table, name, q, **options)), name
 
 
+@pytest.mark.parametrize("rows", [1, 2, 3])
+def test_a_large_group_with_few_rows_in_some_partitions(rows):
+    random, q = np.random.default_rng(rows), np.linspace(0, 1, MANY_QUANTILES + 1)
+    parts = [pd.DataFrame({"key": random.integers(0, 2, 40_000), "ms": random.random(40_000)})]
+    parts += [pd.DataFrame({"key": np.repeat([0, 1], rows), "ms": np.sort(random.random(2 * rows))[::-1]}) for _ in range(5)]
+    frame = frame_of(parts)
+    found = st.dask.quantile(frame.ms, q, by=frame.key).compute()
+    assert same_bits(found.to_numpy(), of_each_group(pd.concat(parts), "ms", q))
+
+
 @pytest.mark.parametrize("rows, passes", [(512 * 10 - 1, 1), (512 * 10, 2)])
 def test_only_a_very_large_group_has_the_partitions_read_again(rows, passes):
     random, reads, q = np.random.default_rng(0), [], np.linspace(0, 1, 10)

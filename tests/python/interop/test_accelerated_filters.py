@@ -110,6 +110,15 @@ def test_outputs_that_hold_the_input(dtype):
         compare(f"scipy.ndimage.{name}", [lambda each=each: call(*each) for each in itertools.product(outputs, (False, True))], 1)
 
 
+@pytest.mark.parametrize("shape", [(3, 5), (4, 4), (2, 3, 4)])
+def test_footprints_in_any_memory_order(shape):
+    """Windows are cached by the footprint's bytes, and a square one has the same bytes in memory as its transpose."""
+    random = np.random.default_rng(shape)
+    image, footprint = random.random((12,) * len(shape)), random.random(shape) < 0.6
+    forms = [footprint, footprint.T, np.asfortranarray(footprint), footprint[::-1], footprint.swapaxes(0, 1), footprint.T.astype(int)]
+    compare("scipy.ndimage.median_filter", [late(ndimage, "median_filter", image, footprint=form) for form in forms], 1)
+
+
 def test_scipy_keeps_the_signals_whose_output_it_may_misread():
     with st.accelerate() as handle:
         for dtype in ("f4", "i8", "i2"):

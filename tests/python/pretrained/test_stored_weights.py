@@ -77,6 +77,21 @@ def test_a_tied_output_layer_is_stored_once(family, stored, tmp_path):
         assert "lm_head.weight" not in st.models.load(tmp_path, dtype=dtype).state_dict()
 
 
+@pytest.mark.parametrize("family", ["gpt2", "llama"])
+@pytest.mark.parametrize("row", [1, 14, 29])
+def test_an_output_layer_that_differs_in_one_element_is_used(family, row, tmp_path):
+    """Fine-tuning may train only the rows of added tokens."""
+    tied = made(family, tie_word_embeddings=True)
+    head = tied.lm_head.weight.detach().clone()
+    head[row, row % 16] += 1
+    rebuilt = st.models.load(write(tmp_path, tied))
+    ours, theirs = st.models.load(write(tmp_path, tied, {"lm_head.weight": head})), from_pretrained(tmp_path)
+    assert torch.equal(theirs.lm_head.weight, head)
+    assert_same_logits(ours, theirs)
+    rebuilt.load_state_dict(ours.state_dict())
+    assert_same_logits(rebuilt, theirs)
+
+
 def test_an_output_layer_of_another_shape_is_refused(tmp_path):
     with pytest.raises(ValueError, match=r"lm_head.weight: has shape \(31, 16\)"):
         st.models.load(write(tmp_path, made(tie_word_embeddings=True), {"lm_head.weight": torch.randn(31, 16)}))
