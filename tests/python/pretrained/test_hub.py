@@ -255,6 +255,20 @@ def test_the_listing_shows_a_partial_download(server, go_offline, left_out):
         st.models.load(NAME).embed([[1, 2]])
 
 
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("left_out", ["sentence_bert_config.json", "config_sentence_transformers.json"])
+def test_a_cross_encoder_does_not_guess_its_settings(server, go_offline, left_out):
+    weights, head = io.BytesIO(), {"pooler.dense": st.nn.Linear(8, 8), "classifier": st.nn.Linear(8, 1)}
+    state = {f"{layer}.{name}": weight for layer in head for name, weight in head[layer].state_dict().items()}
+    st.save({**st.models.Bert(CONFIG).state_dict(), **state}, weights, format="safetensors")
+    server.commits[OLD]["model.safetensors"] = weights.getvalue()
+    server.commits[OLD]["config.json"] = json.dumps({**CONFIG, "architectures": ["BertForSequenceClassification"]}).encode()
+    download(server, [file for file in server.commits[OLD] if file != left_out], has_listing=True)
+    go_offline()
+    with pytest.raises(ConnectionError, match=f"^rerank: .*{left_out}"):
+        st.models.load(NAME).rerank("query", ["document"])
+
+
 @pytest.mark.parametrize("has_base", [True, False])
 def test_an_adapter_is_refused(server, has_base):
     server.commits[OLD] = {**(server.commits[OLD] if has_base else {}), "adapter_config.json": b"{}"}

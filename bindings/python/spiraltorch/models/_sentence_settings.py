@@ -48,6 +48,11 @@ def applies_to_rerank(unsupported: str) -> bool:
     return unsupported.partition("=")[0] in _RERANK_SETTINGS
 
 
+def files_of_rerank(files: Sequence[str]) -> list[str]:
+    """Those of SentenceSettings.uncached that have settings of a cross-encoder, such as its activation."""
+    return [file for file in files if file in (_TRANSFORMER, _MODEL)]
+
+
 class SentenceSettings:
     """The settings of one model. See Encoder for their meaning; max_tokens is None if no file sets a limit.
 

@@ -16,7 +16,7 @@ from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ..nn._state_dict import MissingAndUnexpected, WithOptionalChildren
 from ..nn.activations import Dropout
-from ._sentence_settings import SentenceSettings, applies_to_rerank
+from ._sentence_settings import SentenceSettings, applies_to_rerank, files_of_rerank
 from ._source import Source
 from ._text_models import TextModel, attend_by_heads, tokens_of
 from ._tokenization import encode_start, lowercased, well_formed
@@ -79,6 +79,12 @@ def _listed(name: str, items: object, allows_mapping: bool = False) -> list[Any]
     if isinstance(items, (str, bytes)) or not hasattr(items, "__iter__"):
         raise TypeError(f"{name}: is {items!r:.40}; expected a list of strings")
     return list(items)
+
+
+def _refuse_uncached(method: str, files: Sequence[str]) -> None:
+    if files:
+        raise ConnectionError(f"{method}: the results depend on the model's {files[0]}, which is not cached, and huggingface.co did not "
+                              "deliver it; load the model once online, or pass its folder to load")
 
 
 class Encoder(WithOptionalChildren, TextModel):
@@ -298,9 +304,11 @@ class Encoder(WithOptionalChildren, TextModel):
         the best with spiraltorch.topk.
 
         Raises ValueError unless the model has a classification head with one output, or if it has a setting that is not implemented.
+        Raises ConnectionError if it was loaded offline from a cache that lacks a file with its settings.
         """
         self._st_check_head("rerank")
         self._st_check_steps("rerank")
+        _refuse_uncached("rerank", files_of_rerank(self._st_uncached))
         self._st_check_inputs("rerank", list(filter(applies_to_rerank, self.unsupported_settings)))
         if len(self.labels) != 1:
             raise ValueError(f"rerank: the model has {len(self.labels)} labels instead of one score; use classify with pairs of texts")
@@ -335,9 +343,7 @@ class Encoder(WithOptionalChildren, TextModel):
 
     def _st_check_settings(self) -> None:
         self._st_check_steps("embed")
-        if self._st_uncached:
-            raise ConnectionError(f"embed: the vectors depend on the model's {self._st_uncached[0]}, which is not cached, and "
-                                  "huggingface.co did not deliver it; load the model once online, or pass its folder to load")
+        _refuse_uncached("embed", self._st_uncached)
         self._st_check_inputs("embed", self.unsupported_settings)
         if not set(str(self.pooling).split(" and ")) <= set(_POOLINGS):
             raise ValueError(f"pooling: the model has {self.pooling!r}; the supported pooling modes are {', '.join(_POOLINGS)}")
