@@ -79,3 +79,17 @@ def test_the_spacing_of_frequencies_gets_its_gradient(frequencies):
     spacing = st.tensor(0.5, requires_grad=True)
     frequencies(4, spacing)[1].backward()
     assert spacing.grad.item() == -1
+
+
+@pytest.mark.parametrize("at", [0.0, 1.0, 2.0])
+@pytest.mark.parametrize("call", [
+    lambda a: st.add(POINTS, POINTS, alpha=a), lambda a: st.sub(POINTS, POINTS, alpha=a), lambda a: st.rsub(POINTS, POINTS, alpha=a),
+    lambda a: POINTS.clone().add_(POINTS, alpha=a), lambda a: POINTS.clone().sub_(POINTS, alpha=a),
+    lambda a: st.addmm(POINTS, POINTS, POINTS, beta=a), lambda a: st.addmm(POINTS, POINTS, POINTS, alpha=a),
+    lambda a: st.addr(POINTS, POINTS[0], POINTS[1], beta=a), lambda a: POINTS.index_add(0, st.tensor([1, 0]), POINTS, alpha=a),
+])
+def test_a_factor_gets_its_gradient_also_where_it_could_be_left_out(call, at):
+    factor, step = st.tensor(at, requires_grad=True), 0.01
+    call(factor).sum().backward()
+    slope = (call(st.tensor(at + step)).sum() - call(st.tensor(at - step)).sum()) / (2 * step)
+    assert factor.grad.item() == pytest.approx(slope.item(), abs=1e-3)

@@ -15,7 +15,7 @@ from .complex_numbers import complex_
 from .einsum import tensordot
 from .joining import stack
 from .narrow_integers import difference, widened, widened_factor
-from .primitives import COMPLEX, HALVES, Number, check_integral, computing_dtype, elementwise, promoted
+from .primitives import COMPLEX, HALVES, Number, check_integral, computing_dtype, elementwise, is_constant, promoted
 from .shapes import broadcast_shapes, broadcast_tensors
 from .table import op
 
@@ -140,16 +140,16 @@ def _accumulated(x: Tensor, multiply: typing.Callable[[Tensor, Tensor], Tensor],
     """Return ``beta * x + alpha * multiply(a, b)``. If `beta` is 0, not even a NaN in x has an effect."""
     if a._kind in HALVES and b._kind == a._kind:  # round only once: the product may overflow 16 bits, or nearly cancel x
         result = _accumulated(x.to(computing_dtype(x.dtype)), multiply, a.float(), b, beta, alpha)
-        return result.to(a.dtype if beta == 0 else promoted(x, a))
-    product = multiply(a if beta == 0 else widened_factor(a, b, x), b)
+        return result.to(a.dtype if is_constant(beta, 0) else promoted(x, a))
+    product = multiply(a if is_constant(beta, 0) else widened_factor(a, b, x), b)
     if broadcast_shapes(x._shape, product._shape) != product._shape:
         raise ArgumentError(f"input: has shape {x._shape}, which does not broadcast to the product's shape {product._shape}")
     category = promoted(x, product)._category
     if category < 2:
         beta, alpha = (bool(beta), bool(alpha)) if category == 0 else (int(beta), int(alpha))
-    if beta == 0:
+    if is_constant(beta, 0):
         return product * alpha
-    if beta != 1:
+    if not is_constant(beta, 1):
         x = widened_factor(x, beta, product) * beta
     return elementwise("add_scaled", x, product, alpha)
 
