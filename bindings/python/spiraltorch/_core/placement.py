@@ -75,7 +75,7 @@ def resolve(given: DeviceLike, argument: str = "device") -> str | None:
 
 
 def resolve_for_tensor(given: DeviceLike) -> str | None:
-    """Like `resolve`. But on a machine without a CUDA device, a bare number means the CPU, with a warning: released programs rely on it."""
+    """Like `resolve`. But on a machine without a CUDA device, a bare number means the CPU, with a warning."""
     if type(given) is int and "cuda:0" not in aliases and not find("cuda"):
         warn_caller(f"device: {given} means cuda:{given}, which is not available, so the tensor is on the CPU", FallbackWarning)
         return None
@@ -121,7 +121,7 @@ def count_fallback(operation: str) -> None:
 
 
 def warn_of_host_work(operation: str) -> None:
-    """Declare a download that must not raise, because released programs call this operation under ``allow_fallback(False)``."""
+    """Declare the download of an operation that always computes on the CPU. It is no fallback, so ``allow_fallback(False)`` allows it."""
     _warn_once(f"{operation}: computes on the CPU, so it downloads a tensor and waits for the GPU; give CPU tensors", DownloadWarning)
 
 
