@@ -180,6 +180,73 @@ def test_a_copy_of_a_parameter_is_guarded_and_follows_its_steps():
     assert flat.tolist() == [0.25] * 6
 
 
+@pytest.mark.parametrize("optimizer", [st.optim.SGD, st.optim.Adam, st.optim.RMSprop])
+@pytest.mark.parametrize("parts", ["y.t().view(6)[:3], y.t().view(6)[3:]", "y.t().view(6).split(3)", "y.t().view(6), y.t().view(6)"])
+def test_a_step_reaches_all_parameters_in_copies_of_one_source(parts, optimizer):
+    results = []
+    for needs_copy in True, False:
+        y = source_of(st.arange(6.0).view(2, 3), needs_copy)
+        parameters = [nn.Parameter(part) for part in eval(parts, {"y": y})]
+        stepper = optimizer(parameters, 0.25)
+        for _ in range(2):
+            sum(each.sum() for each in parameters).backward()
+            stepper.step()
+        results.append(st.cat([y.flatten(), *parameters]).tolist())
+    assert results[0] == pytest.approx(results[1], abs=1e-5)
+
+
+GRADIENTS = """
+p, q = (nn.Parameter(st.arange(3.0) + start) for start in (1, 4))
+def backward(**options): ((p * p).sum() + (p * q).sum()).backward(**options)
+"""
+
+
+@pytest.mark.parametrize("assignment", [
+    "p.grad, q.grad = y.t().view(6).split(3)", "p.grad = y.t().view(6)[:3]; q.grad = y.t().view(6)[3:]",
+    "p.requires_grad_(False); v = y.t().view(6); p.grad = g = v[::2]; p.requires_grad_()",
+    "backward(); p.grad.data = y.t().view(6)[1:4]", "p.grad = g = st.ones(3); p.grad.data = y.t().view(6)[1:4]",
+])
+@pytest.mark.parametrize("statements", [
+    "backward(); backward()", "y.zero_(); backward()", "backward(); y *= 2", "y += 1; backward(inputs=[p])", "p.grad.mul_(3)",
+    "p.grad.data[0] = 7", "backward(); st.optim.SGD([p, q], 1).zero_grad(set_to_none=False)", "y += 1; st.optim.SGD([p, q], 0.5).step()",
+    "y += 1; nn.utils.clip_grad_norm_([p, q], 1)", "y += 1; nn.utils.clip_grad_value_([p, q], 3)", "p.grad = None; backward(); y += 1",
+    "p.grad = st.ones(3); y += 1; backward()", "backward(create_graph=True)", "p.data = st.ones(3); backward()",
+    "p.register_hook(lambda _: y.add_(1).sum() * st.ones(3)); backward()", "st.autograd.grad(p.sum(), p)",
+    "p.register_post_accumulate_grad_hook(lambda _: y.mul_(2)); backward()", "q = None; y = y.detach(); p.sum().backward()",
+    "st.utils.checkpoint.checkpoint(lambda: p * q).sum().backward()",
+])
+def test_a_gradient_in_a_copy_that_view_made_behaves_like_one_in_a_view(assignment, statements):
+    results = []
+    for needs_copy in True, False:
+        names = {**NAMES, "y": source_of(st.tensor([[1.0, -2, 3], [4, 5, -6]]), needs_copy)}
+        exec(f"import spiraltorch.utils.checkpoint{GRADIENTS}{assignment}\n{statements}", names)
+        results.append(st.cat([names["y"].flatten(), names["p"], names["p"].grad]).tolist())
+    assert results[0] == pytest.approx(results[1], abs=1e-5)
+
+
+def test_a_gradient_in_a_copy_lets_go_of_the_source_with_its_leaf():
+    leaf, source = st.ones(6, requires_grad=True), st.zeros(3, 2)
+    leaf.grad = source.t().view(6)
+    reference = weakref.ref(source)
+    del leaf, source
+    assert reference() is None
+
+
+def test_assigning_the_data_of_an_assigned_gradient_replaces_the_gradient():
+    leaf = st.zeros(2, requires_grad=True)
+    leaf.grad = gradient = st.ones(2)
+    leaf.grad.data = st.full((2,), 5.0)
+    leaf.sum().backward()
+    assert leaf.grad is gradient and gradient.tolist() == [6, 6]
+
+
+def test_a_gradient_stays_the_same_object_when_its_module_is_converted():
+    layer = nn.Linear(2, 2)
+    layer(st.ones(2)).sum().backward()
+    gradient = layer.weight.grad
+    assert layer.double().weight.grad is gradient and layer.half().weight.grad is gradient and gradient.dtype is st.float16
+
+
 @pytest.mark.parametrize("write, is_rejected", [
     ("x.add_(1)", True), ("v.add_(1)", True), ("x.data.add_(1)", False), ("v.data.add_(1)", False)])
 def test_backward_rejects_the_same_writes_as_for_a_view(write, is_rejected):

@@ -9,6 +9,7 @@ import typing
 import weakref
 
 from .._core.exports import set_module
+from . import linked_grads
 from .ops import Tensor
 
 _Table = typing.OrderedDict[int, typing.Callable[..., typing.Any]]  # unlike a plain dict, it can be weakly referenced
@@ -74,12 +75,16 @@ class Hooks:
             return gradient
         if gradient is None:
             x = self.tensor()
+            if linked_grads.entries and x is not None:
+                linked_grads.write_back(x)
             for hook in list(self.after_accumulation.values()) if x is not None else ():
                 hook(x)
             return None
         for hook in list(self.on_gradient.values()):
             gradient = _replacement(gradient, hook(gradient))
         self._retain(gradient)
+        if linked_grads.entries and (x := self.tensor()) is not None:
+            linked_grads.refresh(x)
         return gradient
 
     def _retain(self, gradient: Tensor) -> None:
@@ -124,6 +129,9 @@ _pass = _Pass()
 
 def run_pass(backward: typing.Callable[..., None], *arguments: typing.Any) -> None:
     """Call `backward`, and then the functions that its hooks gave to ``after_pass``. A nested pass leaves those to the outermost."""
+    for leaf in linked_grads.refresh_all() if linked_grads.entries else ():
+        if leaf.requires_grad:
+            hooks_of(leaf, "backward")  # they exchange its gradient with the source, before and after it is accumulated
     if _pass.callbacks is not None:
         backward(*arguments)
         return

@@ -90,7 +90,11 @@ int st_py_visit_link(const st_py_value *object, visitproc visit, void *arg) {
 PyObject *st_py_value_as_view_of(PyObject *self, PyObject *other) {
     st_py_value *copy = st_py_own(self), *viewed = st_py_own(other);
     if (st_py_value_argument(copy->state, other, "source") == NULL) return NULL;
-    if (copy->count == 0 || st_py_share_storage(copy, viewed)) return Py_NewRef(self);
+    if (copy->count == 0) return Py_NewRef(self);
+    if (st_py_share_storage(copy, viewed)) {
+        st_py_share_link(copy, viewed);
+        return Py_NewRef(self);
+    }
     if (copy->link != NULL || copy->count != viewed->count || copy->dtype != viewed->dtype)
         return st_py_tensor_error("ArgumentError", "source: this tensor is not a new copy of it");
 

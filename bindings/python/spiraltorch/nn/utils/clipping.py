@@ -8,6 +8,7 @@ import typing
 from ... import _engine
 from ..._core import placement
 from ..._core.dtypes import complex128, float32, float64
+from ..._tensor import linked_grads
 from ..._tensor.operators.joining import stack
 from ..._tensor.operators.primitives import COMPLEX, computing_dtype
 from ..._tensor.ops import _wrap
@@ -24,6 +25,8 @@ def _tuple_of(tensors: _Tensors) -> tuple[Tensor, ...]:
 
 def _fit_kernel(params: tuple[Tensor, ...]) -> bool:
     """The kernel takes no halves or complex numbers, and does not see a gradient whose shape differs from its parameter's."""
+    if linked_grads.entries and any(linked_grads.refresh(each) is not None for each in params):  # it would not write them back
+        return False
     if Tensor._has_reshaped_grads and any(isinstance(each, Tensor) and each._st_has_reshaped_grad() for each in params):
         return False
     return all(getattr(each, "itemsize", 4) > 2 and getattr(each, "_kind", None) not in COMPLEX for each in params)
