@@ -109,6 +109,7 @@ def source_of(x, needs_copy):
     "v.unsqueeze_(0).mul_(3)", "u = y.t().view(3, 2); u.t_(); u[0] = w[1]", "v.view(st.int32).zero_()",
     "y.t().data.view(st.uint8)[0].zero_()", "st.view_as_complex(y.t().view(3, 2)).mul_(2j)",
     "F.batch_norm(st.eye(6), v.data, st.ones(6), training=True)", "F.batch_norm(st.eye(2), y.data[0], st.ones(2), training=True)",
+    "F.batch_norm(st.eye(3), v.data[:3], y.data.t().view(6)[3:], training=True)",
     "v.index_fill_(0, t([1]), 7)", "v[t([0, 4])] = w[0, :2]",
     "y[0] = 7", "y *= w.t()", "y.data.mul_(3)", "with st.no_grad(): y.add_(1)", "part = v[2:]; y[1] = w[1, 1]; v = part",
     "v = v.data; y += 1", "other = y.t().view(1, 6); other[0, 1] = w[0, 0]; y[0] += 1", "y = y.detach(); v.neg_()",
