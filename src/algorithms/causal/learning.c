@@ -211,8 +211,9 @@ st_status st_causal_record(st_causal *causal, int32_t number, st_causal_outcome 
     if (status != ST_OK) return status;
     if ((unsigned)outcome > ST_CAUSAL_GAVE_UP)
         return st_fail(ST_E_ARGUMENT, "outcome: %d; give ST_CAUSAL_USED to ST_CAUSAL_GAVE_UP", (int)outcome);
+    const int64_t ran_ns = outcome == ST_CAUSAL_LEFT_BEHIND ? 0 : ns;
     st_graph_lock(causal);
-    st_graph_record(causal, number, NULL, outcome, outcome == ST_CAUSAL_LEFT_BEHIND ? 0 : ns, message != NULL ? message : "");
+    st_graph_record(causal, number, NULL, outcome, ran_ns, message != NULL ? message : "");
     st_graph_unlock(causal);
     return ST_OK;
 }
