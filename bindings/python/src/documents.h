@@ -274,7 +274,7 @@
     "--\n\n"                                                                                                                     \
     "The k greatest elements of each row of x @ weights.T + bias, without the others.\n\n"                                       \
     "x, weights: as queries and database in nearest; weights has a row for each output, as layers of torch keep it. bias: a\n"   \
-    "    number for each output, of the same dtype.\n"                                                                           \
+    "    number for each output. All need the same dtype, but lists also go with float32.\n"                                     \
     "search, leave_out: the only outputs that compete, and those that do not, as in nearest.\n\n"                                \
     "Returns TopK(values, indices), float64 and int64, as nearest does with metric='dot'. But NaN ranks last and keeps its\n"    \
     "index, so that a diverged model shows. Raises what topk raises.\n\n"                                                        \

@@ -51,6 +51,27 @@ def test_errors_of_a_product_name_the_given_dtypes(x, weights, bias, message):
         st.product_topk(np.ones(2, x), np.ones((3, 2), weights), 1, np.ones(3, bias))
 
 
+@pytest.mark.parametrize("lists", [{"bias"}, {"x"}, {"weights"}, {"x", "bias"}, {"weights", "bias"}])
+def test_lists_take_the_dtype_of_a_float32_product(lists):
+    random = np.random.default_rng(0)
+    doubles = {"x": random.normal(size=(3, 5)), "weights": random.normal(size=(40, 5)), "bias": random.normal(size=40)}
+    floats = {name: each.astype("f4") for name, each in doubles.items()}
+    assert_same(st.product_topk(k=4, **floats | {name: doubles[name].tolist() for name in lists}), st.product_topk(k=4, **floats))
+
+
+def test_a_list_is_the_bias_of_float32_buffers():
+    weights = memoryview(array.array("f", [1, 2, 3])).cast("B").cast("f", (3, 1))
+    assert st.product_topk(array.array("f", [1]), weights, 1, (9, 0, -np.inf)).values.tolist() == [10]
+
+
+def test_a_list_that_float32_would_spoil_is_not_rounded_for_a_product():
+    x, weights, bias = np.ones(2, "f4"), np.ones((3, 2), "f4"), [date for date, in DATES]
+    with pytest.raises(TypeError, match="bias: has dtype float64, and x float32; give both the same"):
+        st.product_topk(x, weights, 1, bias)
+    assert st.product_topk(st.tensor(x), st.tensor(weights), 1, bias).indices.tolist() == [2]
+    assert st.product_topk(x.tolist(), weights.tolist(), 1, [0.1, 0, 0]).values.tolist() == [2.1]
+
+
 def test_a_64_bit_bias_with_two_axes_is_refused_for_its_shape():
     with pytest.raises(ValueError, match="bias: expected one axis"):
         st.product_topk(np.ones(2, "i8"), np.ones((3, 2), "i8"), 1, np.ones((3, 1), "i8"))

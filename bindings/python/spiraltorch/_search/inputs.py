@@ -15,6 +15,9 @@ if TYPE_CHECKING:
 _TYPECODES = {"float64": "d", "uint8": "B", "int8": "b"}
 _HELD_BY_FLOAT32 = {"float32", "float16", "bfloat16", "int8", "uint8", "int16", "uint16"}
 
+# float32 moves only numbers above 32,768 by this much. Weights stay far below that, but coordinates, dates and counts do not.
+PRODUCT_TOLERANCE = 0.001
+
 
 def _number_of(given: Any, name: str) -> int:
     if isinstance(given, bool) or type(given).__name__ == "bool_":
@@ -140,6 +143,22 @@ def as_array(found: Any) -> Any:
     except ImportError:
         return found
     return numpy.asarray(found)
+
+
+def has_float32(given: Any) -> bool:
+    """Whether an array or a buffer has float32 elements."""
+    return _dtype_name(given) == "float32" or getattr(given, "typecode", getattr(given, "format", None)) == "f"
+
+
+def narrowed(doubles: Any, tolerance: float) -> Any:
+    """Return the float32 form of a result of list_as_array, or None if that would move a number by more than the tolerance."""
+    view = memoryview(doubles)
+    flat = array.array("d", view.tobytes())
+    floats = array.array("f", [0]) * len(flat)
+    if not _engine.narrow_vectors(flat, floats, len(flat), tolerance):
+        return None
+    raw: Any = memoryview(floats).cast("B")
+    return as_array(raw.cast("f", view.shape))
 
 
 def list_as_array(given: Any, name: str, metric: str, other: Any) -> Any:

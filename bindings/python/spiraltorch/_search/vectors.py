@@ -5,7 +5,7 @@ from __future__ import annotations
 from .. import _engine
 from .._core import units
 from .._inputs.entry import has_numpy
-from .inputs import is_sparse, list_as_array
+from .inputs import PRODUCT_TOLERANCE, has_float32, is_sparse, list_as_array, narrowed
 
 TYPE_CHECKING = False  # avoids importing typing
 if TYPE_CHECKING:
@@ -204,7 +204,17 @@ def search_arguments(queries: object, database: object, search: object, leave_ou
 def product_arguments(x: Any, weights: Any, search: object, leave_out: object, bias: object) -> tuple[object, ...]:
     """Convert the arrays of product_topk."""
     first, second, x_rows, weight_rows = _both(Space("dot"), x, weights, ("x", "weights"))
-    return first, second, *read_row_filters(search, leave_out, x_rows, weight_rows), _read_bias(bias, x, weights, weight_rows)
+    first, second, added = _in_one_dtype((x, weights, bias), [first, second, _read_bias(bias, x, weights, weight_rows)])
+    return first, second, *read_row_filters(search, leave_out, x_rows, weight_rows), added
+
+
+def _in_one_dtype(given: Sequence[object], arrays: list[Any]) -> list[Any]:
+    """Give the arrays that were lists the dtype float32 if all others have it, and it is precise enough. A list has no dtype of its own."""
+    lists = [at for at, each in enumerate(given) if isinstance(each, (list, tuple))]
+    if not lists or {has_float32(each) for at, each in enumerate(arrays) if at not in lists and each is not None} != {True}:
+        return arrays
+    floats = {at: narrowed(arrays[at], PRODUCT_TOLERANCE) for at in lists}
+    return arrays if any(each is None for each in floats.values()) else [floats.get(at, each) for at, each in enumerate(arrays)]
 
 
 def _read_bias(bias: object, x: Any, weights: Any, rows: Input | None) -> object:

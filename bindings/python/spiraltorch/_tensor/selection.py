@@ -14,6 +14,7 @@ from .._core.dtypes import dtype, float32, float64, numpy, real_array
 from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
 from .._core.untracked import untracked_array
+from .._search.inputs import PRODUCT_TOLERANCE
 from .fallback import map_tensors, on_host, to_device, with_retry
 from .operators.primitives import real_only
 from .operators.scatter import gather_or_zero
@@ -25,8 +26,6 @@ from .tensor import Tensor
 
 _Result = typing.TypeVar("_Result")
 _HELD_BY_FLOAT32 = "bBhHef"  # NumPy's codes for integers of up to 16 bits, float16 and float32
-# float32 moves only numbers above 32,768 by this much. Weights stay far below that, but coordinates, dates and counts do not.
-_PRODUCT_TOLERANCE = 0.001
 
 
 def _array(x: Tensor) -> typing.Any:
@@ -210,7 +209,7 @@ def _needs_float64(x: typing.Any, name: str) -> bool:
 
     elements = _searched_elements(x)
     vectors = elements.reshape(-1, elements.shape[-1]) if elements.ndim > 2 and elements.size else elements  # a product takes batches
-    return _engine.is_moved_by_float32(vectors, name, _PRODUCT_TOLERANCE, True)
+    return _engine.is_moved_by_float32(vectors, name, PRODUCT_TOLERANCE, True)
 
 
 def _filtered_product(x: Tensor, weights: Tensor, bias: Tensor | None, k: int, filters: dict[str, typing.Any]) -> tuple[Tensor, Tensor]:
