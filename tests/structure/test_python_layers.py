@@ -19,7 +19,8 @@ LAYERS = """
     capi causal kdsl torch
     _core
     _environment _inputs _jax_devices transformers
-    _results _search amp statistics
+    _results amp statistics
+    _search
     _select
     _partitioned
     _accelerate _jax _statistics dask numpy planning spark

@@ -88,8 +88,9 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
               r"spiraltorch\._inputs\.adapter\.Numbers\.(dims|is_table|labels|unit)", "spiraltorch._statistics")
     names += (r"spiraltorch\.xarray\._keeps_attrs", "spiraltorch._inputs.polars_inputs._exports_physical_types",
               "spiraltorch._search.transactions._alias_class")
-    # A named tuple with a __dict__, which a stub cannot mark as a disjoint base.
-    names += (r"spiraltorch\.(_engine|_results\.grouped)\.Grouped(@base1)?",)
+    # Named tuples with a __dict__, which a stub cannot mark as a disjoint base.
+    names += (r"spiraltorch\.(_engine|_results\.grouped)\.Grouped(@base1)?", "spiraltorch._engine.TopK",
+              "spiraltorch._search.index.Neighbours")
     # A type variable that only type checkers see.
     names += ("spiraltorch._search.transactions.Result",)
     # The operators of batched tensors are made at run time.

@@ -397,6 +397,50 @@ def test_merge_refuses_ascending_parts_without_largest(dtype):
     assert st.merge(parts, 1, largest=True, offsets=[0, 3]).indices.tolist() == [[4], [0]]
 
 
+def ascending_selections(x, k):
+    """Return the k smallest of a vector of small whole numbers, by each function that finds them."""
+    points = x.reshape(-1, 1)
+    return [st.bottomk(x, k), st.topk(x, k, largest=False, sorted=False), st.top_k(x, k, mode="smallest"), st.rank_window(x, 0, k),
+            st.bottomk(pd.Series(x), k), st.bottomk(x.astype("m8[s]"), k), st.bottomk(st.tensor(x), k),
+            st.bottomk(x, k, offsets=[0, len(x)]), st.stream_topk([x], k, False), st.stream_topk([pd.Series(x, dtype="Int64")], k, False),
+            st.stream_topk([x.astype("m8[s]")], k, False), st.merge([(x, np.arange(len(x)))], k, False), st.nearest([0.0], points, k),
+            st.nearest(st.zeros(1), st.tensor(points), k), st.nearest([0], (2**points - 1).astype("u1"), k, "hamming"),
+            st.Index(points).search([0.0], k)]
+
+
+@pytest.mark.parametrize("k", [1, 2])
+def test_merge_refuses_the_smallest_even_if_their_order_does_not_show(k):
+    for parts in zip(ascending_selections(np.array([1.0, 2, 3]), k), ascending_selections(np.array([4.0, 5]), k), strict=True):
+        for given in (parts, pickle.loads(pickle.dumps(parts))):
+            with pytest.raises(ValueError, match="largest=False"):
+                st.merge(given, k, offsets=[0, 3])
+        assert st.merge(parts, k, largest=False, offsets=[0, 3]).indices.reshape(-1).tolist() == [0, 1][:k]
+        assert st.merge(parts, 1, largest=True, offsets=[0, 3]).indices.reshape(-1).tolist() == [2 + k]
+
+
+def test_merge_takes_single_similarities_medians_and_negated_distances():
+    shards = np.array([[[1.0], [2.0]], [[4.0], [3.0]]])
+    for select in (lambda rows: st.nearest([1.0], rows, 1, "dot"), lambda rows: st.Index(rows, metric="dot").search([1.0], 1),
+                   lambda rows: st.product_topk([1.0], rows, 1), lambda rows: st.topk(pd.Series(rows[:, 0]), 1)):
+        assert st.merge(map(select, shards), 1, offsets=[0, 2]).indices.tolist() == [2]
+    assert st.merge([st.midk(rows[:, 0], 1) for rows in shards], 1, offsets=[0, 2]).indices.tolist() == [3]
+    parts = [st.nearest([0.0], rows, 1) for rows in shards]
+    assert st.merge([part._replace(values=-part.values) for part in parts], 1, offsets=[0, 2]).indices.tolist() == [0]
+
+
+@pytest.mark.parametrize("convert", [lambda s: s, lambda s: s.astype("Int64"), lambda s: pd.Series(s.to_numpy().astype("m8[s]"))],
+                         ids=["f8", "Int64", "times"])
+@pytest.mark.parametrize("select", [st.topk, lambda x, k: st.stream_topk([x], k), lambda x, k: st.topk(x, k, nan="least"),
+                                    lambda x, k: st.merge([st.topk(x, k)], k, nan="last")], ids=["topk", "stream", "least", "merge"])
+@pytest.mark.parametrize("k", [1, 2])
+def test_merge_refuses_to_put_a_shard_of_nulls_first(k, select, convert):
+    parts = [select(convert(pd.Series(each)), k) for each in ([np.nan, np.nan], [4.0, 5, np.nan])]
+    for given in (parts, pickle.loads(pickle.dumps(parts))):
+        with pytest.raises(ValueError, match="nan='last'"):
+            st.merge(given, k, offsets=[0, 2])
+    assert st.merge(parts, k, nan="last", offsets=[0, 2]).indices.tolist() == [3, 2][:k]
+
+
 def test_merge_ignores_padding_when_it_looks_at_the_order():
     with pytest.raises(ValueError, match="largest=False"):
         st.merge([st.nearest([0.0], [[2.0], [1.0], [9.0]], 3, leave_out=[2])], 2)

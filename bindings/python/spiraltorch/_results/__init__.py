@@ -1,2 +1,16 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Grouped, the result of calls with by=, and its conversion to data frames."""
+"""The types of results: pairs that merge takes, and Grouped with its conversion to data frames. The extension imports this package."""
+from __future__ import annotations
+
+import collections
+
+
+def pair_type(name: str, fields: str, document: str) -> type:
+    """Return a named tuple type whose objects remember an order other than merge's default, which their elements may not show.
+
+    Unlike a subclass, it derives from tuple alone, by which older versions of PyTorch recognize a named tuple.
+    """
+    members = dict(vars(collections.namedtuple(name, fields)))
+    del members["__slots__"]
+    members.update(__doc__=document, __module__="spiraltorch", _ascends=False, _has_nan_last=False)
+    return type(name, (tuple,), members)

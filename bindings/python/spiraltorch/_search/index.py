@@ -34,11 +34,13 @@ if TYPE_CHECKING:
 else:
     from collections import namedtuple
 
-    Neighbours = namedtuple("Neighbours", "values ids")
-    Neighbours.__doc__ = "The result of Index.search: the distances or similarities (values) and the ids of each query's neighbors."
+    from .._results import pair_type
+
+    Neighbours = pair_type("Neighbours", "values ids",
+                           "The result of Index.search: the distances or similarities (values) and the ids of each query's neighbors.")
     Matches = namedtuple("Matches", "values ids counts")
     Matches.__doc__ = "The result of Index.within: the values and ids of all matches, query by query, and their number for each query."
-    Neighbours.__module__ = Matches.__module__ = "spiraltorch"
+    Matches.__module__ = "spiraltorch"
 
     class _attribute:
         """A property that does not prevent a subclass from storing an attribute of the same name."""
@@ -287,7 +289,9 @@ class Index:
         values, ids = _engine.index_search(index, self._vectors(queries, "queries"), k, *filters, self._gpu)
         if _is_list(queries):
             values, ids = as_array(values), as_array(ids)
-        return Neighbours(values, self._names(index, ids) if has_names else ids)
+        found = Neighbours(values, self._names(index, ids) if has_names else ids)
+        vars(found)["_ascends"] = _engine.index_info(index)[0] in ("l2", "hamming")
+        return found
 
     def within(self, queries: Any, radius: float, search: Any = None, leave_out: Any = None) -> Matches:
         """Find all vectors within a radius of each query. The search is exact, and runs on the CPU.

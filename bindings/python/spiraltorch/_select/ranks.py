@@ -79,12 +79,12 @@ def merge(parts: Sequence[Any], k: int, largest: Any, is_sorted: bool, nan: Any,
     """Merge selections. Their units, and the labels of all axes but the last, must agree. Masked values are skipped."""
     inputs = [_read_part(number, pair) for number, pair in enumerate(parts)]
     alike, pairs = Alike("parts", range(inputs[0][0].ndim - 1)), []
-    for values, indices in inputs:
+    for pair, (values, indices) in zip(parts, inputs, strict=True):
         alike.check(values)
         positions = indices.unmasked()
         if values.mask is not None and values.shape == indices.shape:
             positions = np.where(values.mask, -1, indices.values)
-        pairs.append((values.for_selection(values.array()), positions))
+        pairs.append(datetimes.with_values(pair, values.for_selection(values.array()), positions))
     merge_pairs = datetimes.merge if any(values.is_time for values, _ in inputs) else _engine.merge
     found = merge_pairs(pairs, k, largest, sorted=is_sorted, nan=nan, offsets=offsets)
     if all(values.mask is None for values, _ in inputs):

@@ -62,9 +62,9 @@ def _has_integers(first: Any) -> bool:
 def stream_topk(chunks: Iterable[Any], k: int, largest: bool = True, sorted: bool = True, *, nan: Any = None) -> Any:
     first, chunks, nan = _peeked(chunks, SELECTION, nan)
     if first is not None and (first.is_time or first.mask is not None):
-        return _for_containers().topk_by_merging(chunks, k, largest, sorted, nan)
+        return _engine.mark_order(_for_containers().topk_by_merging(chunks, k, largest, sorted, nan), largest, nan)
     if _has_integers(first):
-        return _for_integers().topk(first, chunks, k, largest, sorted, nan)
+        return _engine.mark_order(_for_integers().topk(first, chunks, k, largest, sorted, nan), largest, nan)
     return _engine.plain_stream_topk(_arrays(chunks, False), k, largest, sorted, nan=nan)
 
 

@@ -12,6 +12,7 @@
 #include "common/callbacks.h"
 #include "common/failing.h"
 #include "search/vector_dtypes.h"
+#include "select/merge.h"
 
 /* The arguments of one search. `queries` may be a single 1-D vector, and the result then has no query axis. */
 typedef struct search {
@@ -283,7 +284,7 @@ PyObject *st_py_nearest(PyObject *module, PyObject *arguments, PyObject *words) 
     else if (st_py_read_gpu(device, &made.device) == 0 && st_py_read_integer(wanted, "k", &k) == 0)
         result = search_arrays(state, from, metric, k, &made, answer);
     Py_DECREF(held);
-    return result;
+    return st_py_mark_order(state, result, metric == ST_NEAREST_DOT || metric == ST_NEAREST_COSINE, NULL);
 }
 
 PyObject *st_py_within(PyObject *module, PyObject *arguments, PyObject *words) {

@@ -26,6 +26,7 @@ typedef struct part {
     st_py_array arrays[PAIR];
     char *copies[PAIR]; /* a malloc'ed copy if the array is not C-contiguous, or its indices need widening or an offset; otherwise NULL */
     int64_t offset;     /* added to the part's indices, to make them positions in the whole data */
+    int has_nan_last;   /* by its mark */
 } part;
 
 typedef struct merging {
@@ -40,6 +41,50 @@ typedef struct merging {
     int lacks_largest, lacks_nan; /* the caller has left them out, so the parts must agree with their defaults */
     int is_on_gpu;                /* 1 if importing an array failed because it is on a GPU */
 } merging;
+
+static const char needs_largest[] = "largest: is required, because a part has the smallest values, as those of nearest and bottomk do; "
+                                    "pass largest=False for the smallest, or largest=True";
+
+/* ---- the marks of results ------------------------------------------------------------------------------------------------ */
+
+PyObject *st_py_mark_order(const st_py_state *state, PyObject *result, int is_descending, PyObject *nan) {
+    if (result == NULL || (PyObject *)Py_TYPE(result) != state->topk) return result;
+    PyObject *mark = ST_PY_INTERNED(state, _ascends);
+    if (is_descending) {
+        if (nan == NULL || nan == Py_None) return result;
+        const char *word = st_py_word_text(nan);
+        if (strcmp(word, "last") != 0 && strcmp(word, "least") != 0) return result;
+        mark = ST_PY_INTERNED(state, _has_nan_last);
+    }
+    if (PyObject_SetAttr(result, mark, Py_True) < 0) Py_CLEAR(result);
+    return result;
+}
+
+PyObject *st_py_mark_order_of_result(PyObject *module, PyObject *arguments) {
+    PyObject *result, *nan;
+    int is_descending;
+    if (!PyArg_ParseTuple(arguments, "OpO:mark_order", &result, &is_descending, &nan)) return NULL;
+    return st_py_mark_order(st_py_state_of(module), Py_NewRef(result), is_descending, nan);
+}
+
+static int has_mark(PyObject *pair, PyObject *mark) {
+    if (PyTuple_CheckExact(pair) || !PyTuple_Check(pair)) return 0;
+    PyObject *value = PyObject_GetAttr(pair, mark);
+    const int is_set = value == Py_True;
+    if (value == NULL) PyErr_Clear();
+    Py_XDECREF(value);
+    return is_set;
+}
+
+/* Raises ValueError and returns -1 if one of the pairs is marked as ascending. */
+static int refuse_ascending(const st_py_state *state, PyObject *pairs) {
+    for (Py_ssize_t i = 0; i < PyList_Size(pairs); i++) {
+        if (!has_mark(PyList_GetItem(pairs, i), ST_PY_INTERNED(state, _ascends))) continue;
+        PyErr_SetString(PyExc_ValueError, needs_largest);
+        return -1;
+    }
+    return 0;
+}
 
 /* ---- reading the parts --------------------------------------------------------------------------------------------------- */
 
@@ -75,6 +120,7 @@ static int read_pair(st_py_state *state, merging *made, int32_t number, PyObject
         PyErr_Format(PyExc_TypeError, "parts: item %d (%R) is not a (values, indices) pair", number, Py_TYPE(pair));
         return -1;
     }
+    to->has_nan_last = made->lacks_nan && has_mark(pair, ST_PY_INTERNED(state, _has_nan_last));
     for (int which = VALUES; which < PAIR; which++) {
         char name[32];
         snprintf(name, sizeof name, "parts[%d][%d]", number, which);
@@ -187,7 +233,8 @@ static st_status report_nan_row(int64_t row) {
 
 /* What the rows of a part show of how they were selected. Padding is ignored. */
 typedef struct part_order {
-    int rises, falls;                    /* from one number to the next */
+    int rises, falls; /* from one number to the next */
+    int has_nan;
     int has_nan_after, has_nan_before;   /* a number */
     int is_shuffled, is_shuffled_at_nan; /* the indices of a row do not ascend; and that row has NaN after a number */
 } part_order;
@@ -214,6 +261,7 @@ static void note_row(st_dtype dtype, int64_t width, const char *values, const in
         order->has_nan_before |= has_nan;
         last_number = value;
     }
+    order->has_nan |= has_nan;
     order->has_nan_after |= has_nan_after;
     order->is_shuffled |= is_shuffled;
     order->is_shuffled_at_nan |= is_shuffled && has_nan_after;
@@ -244,17 +292,15 @@ static st_status check_order(const merging *made) {
         const char *values = data_of(&made->parts[i], VALUES);
         const int64_t *indices = (const void *)data_of(&made->parts[i], INDICES), width = made->widths[i];
         part_order order = {0};
-        for (int64_t row = 0; row < made->rows && width > 1 && (checks_nan || !order.falls); row++)
+        for (int64_t row = 0; row < made->rows && (checks_nan || (width > 1 && !order.falls)); row++)
             note_row(made->request.dtype, width, values + row * width * size, indices + row * width, &order);
-        if (made->lacks_largest && order.rises && !order.falls && order.is_shuffled)
-            return st_backend_fail(ST_E_ARGUMENT, "largest: is required, because the values of a part ascend, as those of nearest and "
-                                                  "bottomk do; pass largest=False for the smallest, or largest=True");
-        has_nan_last |= order.is_shuffled_at_nan;
+        if (made->lacks_largest && order.rises && !order.falls && order.is_shuffled) return st_backend_fail(ST_E_ARGUMENT, needs_largest);
+        has_nan_last |= order.is_shuffled_at_nan || (order.has_nan && made->parts[i].has_nan_last);
         has_nan_after |= order.has_nan_after;
         are_sorted &= !order.rises && !order.has_nan_before;
     }
     if (!checks_nan || !(has_nan_last || (has_nan_after && are_sorted))) return ST_OK;
-    return st_backend_fail(ST_E_ARGUMENT, "nan: is required, because a part has NaN after its numbers, as the top-k of a column has; pass "
+    return st_backend_fail(ST_E_ARGUMENT, "nan: is required, because a part ranks its NaN last, as the top-k of a column does; pass "
                                           "nan='last' to keep it there, or nan='greatest' to rank it first");
 }
 
@@ -342,6 +388,7 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     made.request.descending = is_largest;
     made.request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
     PyObject *pairs = PySequence_List(given);
+    if (pairs != NULL && made.lacks_largest && refuse_ascending(state, pairs) < 0) Py_CLEAR(pairs);
     const int is_plain = pairs == NULL ? -1 : are_plain_pairs(state, pairs);
     if (is_plain == 1 && read_parts(state, &made, pairs) == 0 && read_offsets(&made, offsets) == 0) result = answer(state, &made);
     PyObject *asked = NULL;
@@ -356,5 +403,5 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     Py_XDECREF(asked);
     drop(&made);
     Py_XDECREF(pairs);
-    return result;
+    return st_py_mark_order(state, result, is_largest, nan);
 }

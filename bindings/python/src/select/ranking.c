@@ -18,6 +18,7 @@
 #include "select/grouping.h"
 #include "select/long_frames.h"
 #include "arrays/outcomes.h"
+#include "select/merge.h"
 #include "select/omission.h"
 #include "select/selecting.h"
 #include "select/table_defaults.h"
@@ -362,7 +363,7 @@ static PyObject *resolve_and_answer(PyObject *module, question *asked) {
     PyObject *result = has_groups ? answer_groups(module, asked) : answer(module, asked);
     if (result == NULL && use == ST_PY_MIDDLE && lacks_nan) explain_missing_values(state);
     Py_DECREF(asked->x);
-    return result;
+    return use == ST_PY_MIDDLE ? result : st_py_mark_order(state, result, asked->kind == ST_TOPK || asked->descending, asked->nan);
 }
 
 /* ---- the functions ------------------------------------------------------------------------------------------------------- */

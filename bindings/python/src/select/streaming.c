@@ -6,6 +6,7 @@
 #include "common/arguments.h"
 #include "common/failing.h"
 #include "select/banding.h"
+#include "select/merge.h"
 #include "select/omission.h"
 
 typedef struct streaming {
@@ -110,5 +111,6 @@ PyObject *st_py_stream_topk(PyObject *module, PyObject *arguments, PyObject *wor
     if (options.hi < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)options.hi);
     options.descending = is_largest;
     options.order = is_sorted ? ST_SORTED : ST_UNSORTED;
-    return run(st_py_state_of(module), chunks, &options, omits_nan);
+    st_py_state *state = st_py_state_of(module);
+    return st_py_mark_order(state, run(state, chunks, &options, omits_nan), is_largest, nan);
 }
