@@ -36,6 +36,7 @@ st_trimmed_mean(x, trim = 0.1, na.rm = FALSE, by = NULL, frame = FALSE)
 \value{
   Without \code{by}, what the base function returns, except that quantiles of types other than 1 and 3 are always doubles. With \code{by},
   a vector with one element per level. Several probabilities, and the columns of a matrix, each add a dimension, in this order.
+  Results for data.table's \code{IDate} are whole days.
 
   With \code{frame = TRUE}, a data frame with a row for each key that occurs. The keys come first, with their classes, and with the names in
   \code{by} or else \code{group}. A column follows for each probability and column of \code{x}. Rows are sorted by the first key, then by

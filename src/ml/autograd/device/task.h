@@ -28,7 +28,7 @@ typedef struct st_task {
     st_status status;
     /*
      * Set it to accept complex64 arrays (complex_pairs.h). An array that the device has no memory for then makes the task unsupported,
-     * because the host has always computed such operations at any size. So get all arrays before the first write to an output.
+     * because the host can compute such operations at any size. So get all arrays before the first write to an output.
      */
     int takes_complex;
     int32_t buffer_count, output_count;

@@ -371,7 +371,10 @@ def _equal_bins(x: Tensor, low: float, high: float, bins: int) -> Tensor:
 
 @op()
 def histc(x: Tensor, bins: int = 100, min: Number = 0, max: Number = 0) -> Tensor:
-    """Count the elements in `bins` equal intervals from `min` to `max`. If these are equal, the range is that of the data."""
+    """Count the elements in `bins` equal intervals from `min` to `max`. If these are equal, the range is that of the data.
+
+    The counts have the dtype of `x`, but are int64 for bools and integers of 8 or 16 bits.
+    """
     if bins < 1:
         raise ArgumentError(f"bins: {bins}; it must be at least 1")
 
