@@ -76,7 +76,8 @@ def checked_frame(x: Any, use: int) -> Any:
         count = 0  # a query's result, which is read as that column
 
     if (count or 0) > (1 if use == STATISTIC else 0):
-        raise ValueError("dim: is required for a data frame; give dim=0 for each column, dim=1 for each row, or dim=None for all cells")
+        raise ValueError("dim: is required for a data frame; give dim=0 for each column, dim=1 for each row, or dim=None for all cells. "
+                         "top_k names it axis")
     return x
 
 
