@@ -79,6 +79,12 @@ def test_a_total_in_a_group_of_other_records(command):
     assert "looks like a total" in error(*command.split(), "-c", "sales", input=ROWS + "Total,b,60\n", status=1)
 
 
+def test_a_total_in_a_group_whose_other_records_are_many_blocks_earlier():
+    text = ROWS + "east,a,1\n" * 200_000
+    assert "looks like a total" in error("quantile", "--by", "zone", "-c", "sales", input=text + "Total,b,60\n", status=1)
+    assert printed("quantile -p 50 --by zone", text + "Total,c,60\n") == "a\t1\nb\t20\nc\t60\n"
+
+
 def test_a_word_in_a_list_is_no_total():
     assert run("topk", "-k", 1, "--by", 1, "--each", "count", input="sum\nof\nsum\n", check=0).out == "0\t0\tsum\t2\n"
 

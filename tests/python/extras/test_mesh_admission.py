@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Whom a mesh agent admits: only the owner of its default key, and only models that started from the same weights."""
+import contextlib
 import os
 import stat
 import sys
@@ -149,6 +150,19 @@ def test_order_precision_and_frozen_parameters_make_no_model_unrelated(make):
         models[0].b += 2
     relay_until(lambda: have_exchanged(caller) or hub.refused, hub, caller)
     numpy.testing.assert_allclose(models[0].b.tolist(), weights(ord("b")) + 1, atol=0.02)
+
+
+@pytest.mark.filterwarnings("ignore:.*was rejected")
+@pytest.mark.parametrize("large", range(3))
+@pytest.mark.parametrize(("difference", "is_admitted"), [(0.003, True), (0.03, False)])
+def test_initial_weights_may_differ_by_a_hundredth_of_the_whole_model(make, large, difference, is_admitted):
+    ours = [weights(number) * (1 if number == large else 0.001) for number in range(3)]
+    theirs = [each + difference * weights(9) * (number == large) for number, each in enumerate(ours)]
+    hub = make(ours, 0, ANY, share=1)
+    ours[0] += 2
+    caller = make(theirs, 1, None, [hub.address])
+    with contextlib.nullcontext() if is_admitted else pytest.raises(ConnectionError, match="started from other weights"):
+        relay_until(lambda: have_exchanged(caller), hub, caller)
 
 
 @pytest.mark.filterwarnings("error")

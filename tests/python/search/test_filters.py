@@ -173,6 +173,15 @@ def test_both_filters_in_every_dense_form(function):
             np.testing.assert_array_equal(TOP[function](search=search, leave_out=leave_out), best(USERS @ ITEMS.T, passes, 40))
 
 
+@pytest.mark.parametrize("form", [np.asarray, lambda mask: [np.flatnonzero(row) for row in mask]], ids=["masks", "lists"])
+def test_each_batch_of_queries_has_its_own_filters(form):
+    random, rows = np.random.default_rng(2), 2048  # a batch has at most 2**20 results, so here 512 queries
+    queries, database = (random.integers(1, 99, (count, 3)).astype("float32") for count in (520, rows))
+    search, leave_out = random.random((2, len(queries), rows)) < 0.2
+    found = st.nearest(queries, database, rows, "dot", search=form(search), leave_out=form(leave_out))
+    np.testing.assert_array_equal(found.indices, best(queries @ database.T, search & ~leave_out, rows))
+
+
 @pytest.mark.parametrize(("columns", "density"), [(3000, 0.002), (3000, 0.2), (5_000_000, 2e-6)], ids=["listed", "scanned", "renumbered"])
 @pytest.mark.parametrize("dtype", ["float32", "float64"])
 def test_filters_of_a_sparse_product(columns, density, dtype):
@@ -190,6 +199,11 @@ def test_filters_of_a_sparse_product(columns, density, dtype):
         for name, allowed in (("search", rows), ("leave_out", ~rows)):
             wanted = best(scores, allowed & (scores > 0), 7)
             np.testing.assert_array_equal(st.sparse_topk(a, b, 7, **{name: given}).indices, np.where(wanted < 0, -1, used[wanted]))
+    dropped = random.random(scores.shape) < 0.3
+    search, leave_out = ([used[row] for row in each] for each in (chosen, dropped))
+    wanted = best(scores, chosen & ~dropped & (scores > 0), 7)
+    found = st.sparse_topk(a, b, 7, search=search, leave_out=leave_out)
+    np.testing.assert_array_equal(found.indices, np.where(wanted < 0, -1, used[wanted]))
     with pytest.raises(ValueError, match=rf"search\[0\] is {columns}"):
         st.sparse_topk(a, b, 7, search=[columns])
 

@@ -27,6 +27,22 @@ class Stream:
         return self._reader.__arrow_c_stream__()
 
 
+class OldDaskSeries:
+    """Like a Series of Dask 2022, it has no attribute `columns`, which later ones have."""
+
+    def __init__(self, s):
+        self._values = s.to_numpy()
+
+    def __dask_graph__(self):
+        return {}
+
+    def to_dask_array(self):
+        return need("dask.array").from_array(self._values)
+
+    def __array__(self, dtype=None, copy=None):
+        return self._values
+
+
 def chunked(s):
     array = need("pyarrow").array(s, from_pandas=True)
     return need("pyarrow").chunked_array([array[:3], array[3:]])
@@ -53,6 +69,7 @@ COLUMNS = {
     "nanoarrow": lambda s: need("nanoarrow").Array(chunked(s)),
     "duckdb": lambda s: relation(s.to_frame("x")),
     "dask": partitioned,
+    "old dask": OldDaskSeries,
     "xarray": lambda s: need("xarray").DataArray(s.to_numpy()),
 }
 FRAMES = {
@@ -405,7 +422,7 @@ def ascending_selections(x, k):
             st.bottomk(x, k, offsets=[0, len(x)]), st.stream_topk([x], k, False), st.stream_topk([pd.Series(x, dtype="Int64")], k, False),
             st.stream_topk([x.astype("m8[s]")], k, False), st.merge([(x, np.arange(len(x)))], k, False), st.nearest([0.0], points, k),
             st.nearest(st.zeros(1), st.tensor(points), k), st.nearest([0], (2**points - 1).astype("u1"), k, "hamming"),
-            st.Index(points).search([0.0], k)]
+            st.Index(points).search([0.0], k), st.Index((2**points - 1).astype("u1"), metric="hamming").search([0], k)]
 
 
 @pytest.mark.parametrize("k", [1, 2])

@@ -114,10 +114,12 @@ def test_an_array_of_values_is_refused_too(write):
         write(st.zeros_like(AT), np.array([1.5, 2.5]))
 
 
-def test_an_assigned_list_is_checked_like_an_array():
-    assert assigned(st.zeros_like(AT), AT, [1, 2]).tolist() == [1, 2] and assigned(st.zeros_like(AT), AT[:0], []).tolist() == [0, 0]
+@pytest.mark.parametrize("sequence", [list, tuple])
+def test_an_assigned_sequence_is_checked_like_an_array(sequence):
+    assert assigned(st.zeros_like(AT), AT, sequence([1, 2])).tolist() == [1, 2]
+    assert assigned(st.zeros_like(AT), AT[:0], sequence()).tolist() == [0, 0]
     with pytest.raises(TypeError, match="fractions"):
-        assigned(st.zeros_like(AT), AT, [1.5, 2])
+        assigned(st.zeros_like(AT), AT, sequence([1.5, 2]))
 
 
 def test_one_value_is_refused_unless_it_fills_a_mask():

@@ -47,6 +47,23 @@ def test_the_override_of_a_child_is_called(kind, assign):
         assert model[0].weight.equal(saved["0.weight"]) and model[1][0].weight.equal(saved["1.0.weight"])
 
 
+class WithTable(nn.Linear):
+    """Saves a tensor that is neither a parameter nor a buffer."""
+
+    def state_dict(self):
+        return {**super().state_dict(), "table": self.table}
+
+
+@pytest.mark.parametrize("convert", [st.Tensor.clone, st.Tensor.to_sparse], ids=["dense", "sparse"])
+def test_a_tensor_that_an_override_adds_is_loaded(convert):
+    source, target = nested(WithTable), nested(WithTable)
+    source[1][0].table, target[1][0].table = convert(st.tensor([[0.0, 2], [3, 4]])), convert(st.eye(2))
+    assert not any(target.load_state_dict(source.state_dict()))
+    assert target[1][0].table.to_dense().tolist() == [[0, 2], [3, 4]]
+    with pytest.raises(ValueError, match="table: has shape"):
+        target.load_state_dict({**source.state_dict(), "1.0.table": convert(st.eye(3))})
+
+
 def test_a_child_loads_its_own_format():
     model, state = nested(Counting), nested(Counting).state_dict()
     with pytest.raises(ValueError, match="other: is not in the module"):

@@ -74,6 +74,19 @@ def test_other_writes_to_elements_that_share_memory_raise(statement, requires_gr
     assert base.tolist() == [1, 2, 3]
 
 
+@pytest.mark.parametrize("size", [2, 3, 5])
+@pytest.mark.parametrize("step", [1, 2, 3, 4, 5, 6])
+def test_a_write_to_flattened_windows_raises_exactly_if_they_overlap(size, step):
+    base = st.zeros(size + 2 * step)
+    flat = base.unfold(0, size, step).view(-1)
+    if step < size:
+        with pytest.raises(RuntimeError, match="share memory"):
+            flat[size] = 7
+    else:
+        flat[size] = 7
+    assert base.nonzero().tolist() == ([] if step < size else [[step]])
+
+
 @pytest.mark.parametrize("statement, expected", [
     ("e.fill_(w)", "w.expand(3)"), ("e.masked_fill_(mask[0], w)", "base.where(~mask[0], w)"),
     ("e.index_fill_(0, t([0, 1]), w)", "w.expand(3)"), ("e[mask] = w * i", "st.stack([0 * w, base[1], 2 * w])"),
