@@ -101,6 +101,8 @@ foreach(source IN LISTS library_sources)
         list(APPEND flags ${skip_minor_passes} ${skip_code_motion})
     elseif(source MATCHES "/cpu/argmax/argmax_")
         list(APPEND flags ${skip_minor_passes})
+    elseif(source MATCHES "/delimited/scan_kernels_")
+        list(APPEND flags -fno-tree-slp-vectorize) # as for the selection kernels above
     elseif(source MATCHES "/ml/primitives/f32_")
         list(APPEND flags ${keep_scheduling})
     endif()

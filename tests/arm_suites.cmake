@@ -42,6 +42,7 @@ st_add_arm(cortex-a72 kernel hamming_kernels)  # hamming_kernels_neon.c
 st_add_arm(cortex-a72 unit sparse)             # the AArch64 code of product_kernels.inc
 st_add_arm(cortex-a72 kernel fft_kernels)      # that of fft_kernels.inc
 st_add_arm(cortex-a72 unit delimited)          # scan_kernels_neon.c
+st_add_arm(cortex-a72 unit scan)               # its marks and numbers
 st_add_arm(cortex-a72 property nearest_laws)   # filter_kernels_neon.c, exact_kernels_neon.c
 st_add_arm(cortex-a72 property nearest_trees)  # filter_kernels_neon.c
 st_add_arm(cortex-a72 property first_pass)     # the fallback for code_kernels_neon_dot.c

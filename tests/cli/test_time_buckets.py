@@ -105,3 +105,9 @@ def test_the_help_states_the_order_of_selected_buckets(command, values):
     done = run(command, "-k", 2, "-c", "ms", "--by", "t", "--bucket", "1m", "--each", "max", input=text, check=0)
     assert [line.split("\t")[3] for line in done.out.splitlines()] == values
     assert "selected buckets are printed in time order" in run(command, "--help", check=0).out
+
+
+@pytest.mark.parametrize("route, line", [("a", 3), ('"a"', 3), ('"a\nb"', 4)])
+def test_the_note_on_a_last_line_without_a_line_break_names_that_line(route, line):
+    text = f"r,ms,t\n{route},1,2024-03-01T00:00:00\nb,2,2024-03-01T00:00:01"
+    assert f"line {line}: has no line break" in run("quantile", "-c", "ms", "--by", "t", "--bucket", "1m", input=text, check=0).err

@@ -55,20 +55,29 @@ int st_cell_read_date(const st_cell_rules *rules, const char *text, size_t lengt
  */
 const char *st_cell_date_end(const st_cell_rules *rules, const char *text, const char *word_end, const char *end, int spans_words);
 
-/* The same as st_cell_read_any, with an inline fast path for short numbers. This is the hot spot of text input. */
-static inline int st_cell_read(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
+/*
+ * Parses a decimal of up to 16 characters, with an optional leading minus. Returns 0 for any other text, in a column of dates, or if the
+ * digits exceed 2^53. This is the hot spot of text input.
+ */
+static inline int st_cell_read_short(const st_cell_rules *rules, const char *text, size_t length, double *value) {
     static const double powers[16] = {1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15};
     uint64_t digits, bits;
     uint32_t places;
     const size_t is_negative = length > 0 && text[0] == '-';
     if (rules->cells == ST_CELLS_DATES || !st_digits_short(text + is_negative, length - is_negative, rules->decimal, &digits, &places) ||
         digits > (uint64_t)1 << 53)
-        return st_cell_read_any(rules, text, length, value, rest);
+        return 0;
     /* Both operands are exact, so the division is correctly rounded. */
     const double magnitude = places == 0 ? (double)(int64_t)digits : (double)(int64_t)digits / powers[places];
     memcpy(&bits, &magnitude, sizeof bits);
     bits |= (uint64_t)is_negative << 63;
     memcpy(value, &bits, sizeof bits);
+    return 1;
+}
+
+/* The same as st_cell_read_any, with an inline fast path for short numbers. */
+static inline int st_cell_read(const st_cell_rules *rules, const char *text, size_t length, double *value, uint32_t *rest) {
+    if (!st_cell_read_short(rules, text, length, value)) return st_cell_read_any(rules, text, length, value, rest);
     *rest = 0;
     return ST_CELL_NUMBER;
 }

@@ -295,7 +295,13 @@ static size_t read_plain(st_text_chunk *chunk, const st_record_rules *rules, siz
     for (int64_t i = first; chunk->counts_units && i < column->count; i++) {
         const uint32_t *marks = column->marks + column->ends[column->rows[i]] + column->position;
         const uint32_t from = marks[0] + 1;
-        st_unit_counts_add_cell(&chunk->units, rules->dialect, (const char *)chunk->text + from, marks[1] - from, column->values[i]);
+        const char *cell = (const char *)chunk->text + from;
+        size_t length = marks[1] - from;
+        if (*cell == '"') {
+            length -= cell[length - 1] == '\r';
+            st_number_unquote(rules->dialect, &cell, &length);
+        }
+        st_unit_counts_add_cell(&chunk->units, rules->dialect, cell, length, column->values[i]);
     }
 
     return row;
@@ -418,6 +424,15 @@ static int read_record(st_text_chunk *chunk, const st_record_rules *rules, size_
     return st_text_chunk_reject(chunk, rules, row, kind, at, (size_t)(cell - text), cell_length);
 }
 
+/* Returns the number of lines in the chunk's `rows` records. Only records that span lines need a second pass over the text. */
+static int64_t count_lines(const st_text_chunk *chunk, const st_record_rules *rules, size_t rows) {
+    const st_scan *scan = &chunk->scan;
+    if (!scan->has_quoted_breaks || rows == 0) return (int64_t)rows;
+
+    /* Count up to the last record's end, because the source's last line may have no line break. */
+    return st_text_chunk_lines(chunk, rules, scan->marks[scan->ends[rows]]) + 1;
+}
+
 st_status st_text_chunk_read_numbers(st_text_chunk *chunk, const st_record_rules *rules) {
     const st_dialect *dialect = rules->dialect;
     const st_scan *scan = &chunk->scan;
@@ -438,8 +453,7 @@ st_status st_text_chunk_read_numbers(st_text_chunk *chunk, const st_record_rules
     if (status != ST_OK) return status;
 
     const size_t rows = chunk->scan.end_count - 1;
-    /* Without quotes, no record spans lines, so the line breaks need no counting. */
-    chunk->lines = chunk->scan.has_quotes ? st_text_chunk_lines(chunk, rules, chunk->next) : (int64_t)rows;
+    chunk->lines = count_lines(chunk, rules, rows);
     if (rules->log != NULL) return st_log_chunk_read(chunk, rules, rows);
 
     /*

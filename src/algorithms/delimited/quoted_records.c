@@ -186,6 +186,7 @@ st_status st_scan_quoted_records(st_text_chunk *chunk, const st_record_rules *ru
                               .may_have_escapes = st_has_backslash_quote(chunk->text, end)};
     st_status status = ST_OK;
     size_t at = chunk->start;
+    chunk->scan.has_quoted_breaks = 0;
     while (status == ST_OK && at < end) {
         const size_t marks = chunk->scan.mark_count;
         size_t stop = at;
@@ -206,6 +207,7 @@ st_status st_scan_quoted_records(st_text_chunk *chunk, const st_record_rules *ru
             break;
         }
         chunk->scan.ends[chunk->scan.end_count++] = (uint32_t)chunk->scan.mark_count - 1;
+        chunk->scan.has_quoted_breaks |= find_byte(&cursor, at, stop, cursor.line_end) < stop;
         at = stop + 1;
     }
     return status;

@@ -21,7 +21,7 @@
 #include "delimited/cells.h"
 #include "delimited/doubts.h"
 
-/* This many bytes after the scanned text must be readable. Their contents do not matter. */
+/* This many bytes before the scanned text, and as many after it, must be readable. Their contents do not matter. */
 enum { ST_SCAN_SLACK = 64 };
 
 typedef struct st_scan {
@@ -31,6 +31,7 @@ typedef struct st_scan {
     uint32_t *marks, *ends;
     size_t mark_count, end_count;
     int has_quotes, has_nul;
+    int has_quoted_breaks;    /* a line break is inside quotes, so a record may span lines */
     int has_irregular_quotes; /* irregular quoting was found, so marks and ends are invalid */
 
     /* The state at the last byte of the previous block of 64 bytes, which the next block continues from. */
@@ -71,7 +72,8 @@ typedef struct st_scan_kernels {
     void (*scan)(st_scan *scan, const char *text, size_t from, size_t to);
     /*
      * The fast path for parsing numbers. Appends the numbers of the records from `row` on, and stops at the first record that has another
-     * number of fields than line 1, lacks an unquoted number, or raises a watched doubt. Returns that record's row, or `rows`.
+     * number of fields than line 1, lacks a number, or raises a watched doubt. Returns that record's row, or `rows`. Of the numbers in
+     * quotes, it takes only short decimals.
      */
     size_t (*read_numbers)(st_column *column, const char *text, size_t row, size_t rows);
 } st_scan_kernels;

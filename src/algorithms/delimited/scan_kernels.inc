@@ -6,6 +6,7 @@
  *   load_block(text)  loads them
  *   find(block, a, b) a bit mask of the bytes equal to a or b, with the first byte in bit 0
  *   read_short        optional: a function like st_short_number
+ *   write_marks       optional: a replacement for the function below
  */
 #include "base/inline.h"
 #include "delimited/dialect.h"
@@ -26,9 +27,10 @@ INLINE uint64_t prefix_xor(uint64_t bits) {
  * opening quote starts a field, and each closing quote ends one, except where the two are adjacent and form a doubled quote. Any other
  * quote sets scan->has_irregular_quotes.
  */
-static void mask_quoted(st_scan *scan, uint64_t valid, uint64_t quotes, uint64_t returns, uint64_t *marks, uint64_t *ends) {
+INLINE void mask_quoted(st_scan *scan, uint64_t valid, uint64_t quotes, uint64_t returns, uint64_t *marks, uint64_t *ends) {
     const uint64_t inside = prefix_xor(quotes) ^ scan->inside;
     const uint64_t opening = quotes & inside, closing = quotes & ~inside;
+    scan->has_quoted_breaks |= (*ends & inside) != 0;
     *marks &= ~inside;
     *ends &= ~inside;
     const uint64_t after_mark = *marks << 1 | scan->after_mark, after_quote = closing << 1 | scan->after_quote;
@@ -48,13 +50,17 @@ static void mask_quoted(st_scan *scan, uint64_t valid, uint64_t quotes, uint64_t
  */
 enum { MARKS_AT_ONCE = 12, ENDS_AT_ONCE = 4 };
 
-INLINE void write_marks(uint32_t *out, uint64_t marks, uint32_t at, int count) {
+#ifndef write_marks
+/* Writes the offset of each bit of `marks`, for the block at offset `at`. */
+INLINE void write_marks(uint32_t *out, uint64_t marks, uint32_t at) {
+    const int count = __builtin_popcountll(marks);
     for (int done = 0; done < count; done += MARKS_AT_ONCE)
         for (int i = 0; i < MARKS_AT_ONCE; i++) {
             out[done + i] = at + (uint32_t)__builtin_ctzll(marks | (uint64_t)1 << 63);
             marks &= marks - 1;
         }
 }
+#endif
 
 /* For each line break in `ends`, writes its index among all marks: `before` for earlier blocks, plus the marks before it in this block. */
 INLINE void write_ends(uint32_t *out, uint64_t ends, uint64_t marks, uint32_t before, int count) {
@@ -65,12 +71,15 @@ INLINE void write_ends(uint32_t *out, uint64_t ends, uint64_t marks, uint32_t be
         }
 }
 
-/* Scans the 64 bytes at text + at. Only the bytes whose bits are set in `valid` are part of the text. */
-INLINE void scan_block(st_scan *scan, const char *text, size_t at, const uint64_t valid, const char quote) {
+/*
+ * Scans the 64 bytes at text + at. Only the bytes whose bits are set in `valid` are part of the text. If the compile-time constant
+ * `expects_quotes` is set, the block is not tested for quotes first. The result is the same.
+ */
+INLINE void scan_block(st_scan *scan, const char *text, size_t at, const uint64_t valid, const char quote, const int expects_quotes) {
     const block bytes = load_block(text + at);
     uint64_t marks = find(bytes, scan->separator, scan->line_end) & valid, ends = find(bytes, scan->line_end, scan->line_end) & valid;
     const uint64_t rare = find(bytes, quote, '\0') & valid;
-    if (__builtin_expect((rare | scan->inside | scan->after_quote | scan->after_return) != 0, 0)) {
+    if (expects_quotes || __builtin_expect((rare | scan->inside | scan->after_quote | scan->after_return) != 0, 0)) {
         const uint64_t nuls = find(bytes, '\0', '\0') & valid, quotes = rare & ~nuls;
         scan->has_nul |= nuls != 0;
         scan->has_quotes |= quotes != 0;
@@ -82,7 +91,7 @@ INLINE void scan_block(st_scan *scan, const char *text, size_t at, const uint64_
     scan->after_mark = marks >> 63;
     const int mark_count = __builtin_popcountll(marks), end_count = __builtin_popcountll(ends);
     write_ends(scan->ends + scan->end_count, ends, marks, (uint32_t)scan->mark_count, end_count);
-    write_marks(scan->marks + scan->mark_count, marks, (uint32_t)at, mark_count);
+    write_marks(scan->marks + scan->mark_count, marks, (uint32_t)at);
     scan->mark_count += (size_t)mark_count;
     scan->end_count += (size_t)end_count;
 }
@@ -90,8 +99,10 @@ INLINE void scan_block(st_scan *scan, const char *text, size_t at, const uint64_
 static void scan(st_scan *scan, const char *text, size_t from, size_t to) {
     st_scan own = *scan; /* a local copy, so that its members can stay in registers */
     const char quote = scan->quotes != ST_QUOTES_NONE ? '"' : '\0';
-    for (; to - from >= 64; from += 64) scan_block(&own, text, from, ~(uint64_t)0, quote);
-    if (from < to) scan_block(&own, text, from, ~(uint64_t)0 >> (64 - (to - from)), quote);
+    for (; to - from >= 64 && !own.has_quotes; from += 64) scan_block(&own, text, from, ~(uint64_t)0, quote, 0);
+    /* After the first quote, a branch on whether a block has one would often be mispredicted. */
+    for (; to - from >= 64; from += 64) scan_block(&own, text, from, ~(uint64_t)0, quote, 1);
+    if (from < to) scan_block(&own, text, from, ~(uint64_t)0 >> (64 - (to - from)), quote, 1);
     *scan = own;
 }
 
@@ -105,6 +116,7 @@ INLINE size_t read_watching(st_column *column, const char *text, size_t row, siz
     const st_doubt_set watched = column->watched & ~ST_DOUBT_BIT(RANGE);
     const st_cell_rules cells = *column->cells;
     const uint32_t fields = column->fields, position = column->position, *marks = column->marks, *ends = column->ends;
+    const int is_last_field = position + 1 == fields;
     double *const values = column->values;
     uint32_t *const rests = column->rests;
     uint32_t any_rest = 0;
@@ -115,21 +127,32 @@ INLINE size_t read_watching(st_column *column, const char *text, size_t row, siz
         if (ends[row + 1] - first != fields) break;
         const uint32_t from = marks[first + position] + 1, stop = marks[first + position + 1];
         if (stop == from) break;
-        const uint32_t end = stop - (text[stop - 1] == '\r');
+        const char *cell = text + from;
+        size_t length = stop - from - (text[stop - 1] == '\r');
+
+        /*
+         * st_number_unquote strips the quotes around a number in every dialect, if they enclose the whole field. A carriage return after
+         * them belongs to the field, unless it is part of the line break.
+         */
+        const int is_quoted = *cell == '"';
+        if (is_quoted) {
+            if (length <= 2 || cell[length - 1] != '"' || (!is_last_field && text[stop - 1] == '\r')) break;
+            cell++;
+            length -= 2;
+        }
+
         rests[count] = 0;
-        const int is_short =
-            cells.cells != ST_CELLS_DATES && read_short(text + from, end - from, cells.decimal, doubtful_places, &values[count]);
-        if (!is_short) {
-            /* Leave a quoted cell to the caller, which unquotes it. st_cell_read would try every notation before it failed. */
-            if (text[from] == '"') break;
-            if (st_cell_read(&cells, text + from, end - from, &values[count], &rests[count]) != ST_CELL_NUMBER) break;
+        const int is_short = cells.cells != ST_CELLS_DATES && read_short(cell, length, cells.decimal, doubtful_places, &values[count]);
+        if (__builtin_expect(!is_short, 0) && !st_cell_read_short(&cells, cell, length, &values[count])) {
+            if (is_quoted) break; /* it may have inner quotes, which the caller decodes */
+            if (st_cell_read_any(&cells, cell, length, &values[count], &rests[count]) != ST_CELL_NUMBER) break;
             if (__builtin_expect(st_is_extreme(values[count]), 0)) {
-                if (end - from > 4 && st_doubts_of_cell(column->watched, column->cells, text + from, end - from, values[count]) != 0) break;
+                if (length > 4 && st_doubts_of_cell(column->watched, column->cells, cell, length, values[count]) != 0) break;
                 any_large |= st_is_large(values[count]);
             }
         }
-        if ((checks_all || !is_short) && watched != 0 && st_may_raise_doubt(watched, &cells, text + from, end - from, values[count]) &&
-            st_doubts_of_cell(watched, column->cells, text + from, end - from, values[count]) != 0)
+        if ((checks_all || !is_short) && watched != 0 && st_may_raise_doubt(watched, &cells, cell, length, values[count]) &&
+            st_doubts_of_cell(watched, column->cells, cell, length, values[count]) != 0)
             break;
         any_rest |= rests[count];
         column->rows[count] = (uint32_t)row;

@@ -23,8 +23,10 @@ enum { SCANNED_AT_ONCE = 32 << 10 };
 
 st_status st_text_chunk_fill(st_text_chunk *chunk, const st_record_rules *rules, const st_source *source, size_t wanted) {
     if (chunk->is_last || chunk->length >= wanted) return ST_OK;
-    const st_status status = st_grow(rules->host, &chunk->text, &chunk->capacity, wanted + 1 + ST_SCAN_SLACK);
+    const st_status status = st_grow(rules->host, &chunk->buffer, &chunk->capacity, ST_SCAN_SLACK + wanted + 1 + ST_SCAN_SLACK);
     if (status != ST_OK) return status;
+    memset(chunk->buffer, 0, ST_SCAN_SLACK); /* SIMD loads read before the first number */
+    chunk->text = (char *)chunk->buffer + ST_SCAN_SLACK;
 
     size_t got = 0;
     const size_t missing = wanted - chunk->length;
@@ -432,7 +434,7 @@ int st_text_chunk_field(const st_text_chunk *chunk, const st_record_rules *rules
 }
 
 void st_text_chunk_release(st_text_chunk *chunk, const st_host *host) {
-    st_release(host, chunk->text, chunk->capacity);
+    st_release(host, chunk->buffer, chunk->capacity);
     st_release(host, chunk->scan.marks, chunk->mark_capacity);
     st_release(host, chunk->scan.ends, chunk->end_capacity);
     st_release(host, chunk->log.values, chunk->log.capacity);

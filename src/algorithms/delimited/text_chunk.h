@@ -96,8 +96,9 @@ typedef struct st_chunk_keys {
 } st_chunk_keys;
 
 typedef struct st_text_chunk {
-    void *text;
+    void *buffer; /* holds the text, with ST_SCAN_SLACK bytes on either side */
     size_t capacity;
+    void *text;
     int64_t offset;       /* the position of text[0] in the source */
     size_t start, length; /* the offsets in `text` of the first record and of the end */
     int is_last;          /* the source ends here */
@@ -111,7 +112,7 @@ typedef struct st_text_chunk {
     size_t error_length; /* the length of the bad cell; for ST_CHUNK_ERROR_FIELDS, the record's number of fields */
     size_t error_row;    /* the row of the bad cell */
 
-    int64_t lines; /* the number of lines between `start` and `next` */
+    int64_t lines; /* the number of lines between `start` and `next`, including a last one without a line break */
     int64_t missing;
     int64_t unread; /* how many of the `missing` cells have text that is not a number; see rules->skips_unread */
     size_t first_unread;

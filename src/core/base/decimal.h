@@ -25,6 +25,12 @@ int st_read_float(const char *text, size_t length, st_dtype dtype, void *element
 double st_nearest_double(uint64_t digits, int64_t exponent);
 
 /*
+ * The same for w x 10^q, by the Eisel-Lemire algorithm alone. This saves a branch on w where that would be unpredictable. w must not be 0,
+ * and q must be in the range of powers_of_five.h. Builds with ST_BROWSER lack this function.
+ */
+double st_round_product(uint64_t w, int q);
+
+/*
  * The decimal of `count` digits (1 to 17) that is nearest to a normal double over 0: the answer times 10^*exponent. 0 where that cannot be
  * told here: a tie, or nearly one.
  */

@@ -55,7 +55,7 @@ static double make_double(uint64_t exponent, uint64_t fraction) {
     return value;
 }
 
-static double round_product(uint64_t w, int q) {
+double st_round_product(uint64_t w, int q) {
     const int zeros = __builtin_clzll(w);
     const uint128 product = multiply(w << zeros, st_powers_of_five[q - ST_LEAST_POWER]);
     const uint64_t high = (uint64_t)(product >> 64);
@@ -94,7 +94,7 @@ double st_nearest_double(uint64_t digits, int64_t exponent) {
     }
     if (digits == 0 || exponent < ST_LEAST_POWER) return 0;
     if (exponent > ST_MOST_POWER) return (double)INFINITY;
-    return round_product(digits, (int)exponent);
+    return st_round_product(digits, (int)exponent);
 }
 
 static uint64_t power_of_ten(int exponent) {
