@@ -3,17 +3,23 @@
 """Benchmarks `spiraltorch quantile` against the installed alternatives, in interleaved runs: p50, p95 and p99 of one table column.
 
 usage: python3 bench/text_files/quantile_text.py [--lines N] [--groups N] [--repeats N] [--against NAME...] [--program PATH] [--table PATH]
+       python3 bench/text_files/quantile_text.py --styles [--lines N] [--repeats N] [--program PATH] [--table PATH]
 
 Each tool reads the file in its own process, and the results are compared. DuckDB, polars and NumPy are imported by the interpreter
 that runs this. Prints the median wall times as Markdown.
+
+--styles instead times the median of the same table with quotes, with 17 digits, and compressed. It prints the best CPU time on one thread,
+against polars without its startup.
 """
 from __future__ import annotations
 
 import argparse
+import gzip
 import importlib.util
 import os
 import pathlib
 import random
+import resource
 import shutil
 import statistics
 import subprocess
@@ -28,6 +34,15 @@ from report import print_summary, print_table, print_versions
 
 PERCENTS = (50, 95, 99)
 PROGRAMS = {"datamash": "datamash", "miller": "mlr"}  # the other peers are Python packages
+
+PLAIN = "h{},{:.3f}\n"
+STYLES = {  # the end of the file's name, and the format of a line
+    "Three decimals, no quotes": (".csv", PLAIN),
+    "Text column in quotes": (".text.csv", '"h{}",{:.3f}\n'),  # as R's write.csv has it
+    "Every cell in quotes": (".quoted.csv", '"h{}","{:.3f}"\n'),
+    "Up to 17 digits": (".digits.csv", "h{},{!r}\n"),  # as pandas and polars write them
+    "Three decimals, gzip": (".csv.gz", PLAIN),
+}
 
 DUCKDB = """
 import duckdb, sys
@@ -91,14 +106,14 @@ def run(name: str, command: list[str], path: str) -> tuple[float, list[float]]:
     return seconds, sorted(float(word) for word in words if word[0].isdigit())
 
 
-def write_table(path: pathlib.Path, lines: int, groups: int) -> None:
+def write_table(path: pathlib.Path, lines: int, groups: int, line: str = PLAIN) -> None:
     rng = numpy.random.default_rng(1)
-    with open(path, "w", encoding="ascii") as file:
-        file.write("host,ms\n")
+    with gzip.open(path, "wb", compresslevel=6) if path.suffix == ".gz" else open(path, "wb") as file:
+        file.write(b"host,ms\n")
         for start in range(0, lines, 1_000_000):
             count = min(1_000_000, lines - start)
             hosts, ms = rng.integers(0, groups, count), rng.lognormal(3, 1, count)
-            file.write("".join(f"h{host},{value:.3f}\n" for host, value in zip(hosts.tolist(), ms.tolist(), strict=True)))
+            file.write("".join(map(line.format, hosts.tolist(), ms.tolist())).encode())
 
 
 def measure(contenders: dict[str, list[str]], path: str, repeats: int) -> dict[str, float]:
@@ -115,6 +130,45 @@ def measure(contenders: dict[str, list[str]], path: str, repeats: int) -> dict[s
     return {name: statistics.median(times) for name, times in seconds.items()}
 
 
+def children_seconds() -> float:
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
+
+
+def measure_median(program: str, path: pathlib.Path, repeats: int) -> tuple[float, float]:
+    """Return the best CPU seconds of the CLI and of polars on one thread, and exit if their medians differ."""
+    os.environ["POLARS_MAX_THREADS"] = "1"  # polars reads it on import
+    import polars
+
+    command = [program, "quantile", "-p", "50", "--column", "ms", "--threads", "1", str(path)]
+    ours, theirs = [], []
+    for _ in range(repeats):
+        start = children_seconds()
+        median = float(subprocess.run(command, capture_output=True, text=True, check=True).stdout)
+        ours.append(children_seconds() - start)
+        start = time.process_time()
+        wanted = polars.scan_csv(path).select(polars.col("ms").median()).collect().item()
+        theirs.append(time.process_time() - start)
+        if not numpy.isclose(median, wanted, rtol=1e-12):
+            sys.exit(f"polars has another median of {path.name}")
+    return min(ours), min(theirs)
+
+
+def compare_styles(given: argparse.Namespace) -> None:
+    print_versions("polars")
+    rows, speedups = [], {}
+    for style, (suffix, line) in STYLES.items():
+        with tempfile.TemporaryDirectory() as folder:
+            path = (given.table or pathlib.Path(folder) / "table.csv").with_suffix(suffix)
+            if not path.exists():
+                write_table(path, given.lines, given.groups, line)
+            ours, theirs = measure_median(given.program, path, given.repeats)
+            speedups[style] = theirs / ours
+            rows.append([style, round(path.stat().st_size / 1e6), ours, theirs, speedups[style]])
+    print_table(["File", "MB", "SpiralTorch (s)", "polars (s)", "Speedup"], rows)
+    print_summary(speedups)
+
+
 def program_version(name: str) -> str:
     output = subprocess.run([PROGRAMS[name], "--version"], capture_output=True, text=True, check=True).stdout
     return f"{name} {output.splitlines()[0].split()[-1]}"
@@ -125,10 +179,15 @@ def main() -> None:
     parser.add_argument("--lines", type=int, default=10_000_000)
     parser.add_argument("--groups", type=int, default=1000)
     parser.add_argument("--repeats", type=int, default=3)
-    parser.add_argument("--against", nargs="*", help="only these")
+    choice = parser.add_mutually_exclusive_group()
+    choice.add_argument("--against", nargs="*", help="only these")
+    choice.add_argument("--styles", action="store_true", help="files with quotes, 17 digits or gzip, against polars")
     parser.add_argument("--table", type=pathlib.Path, help="keep the table there, and take the one that is there")
     parser.add_argument("--program", default=shutil.which("spiraltorch") or "build/release/spiraltorch")
     given = parser.parse_args()
+    if given.styles:
+        compare_styles(given)
+        return
     with tempfile.TemporaryDirectory() as folder:
         path = given.table or pathlib.Path(folder) / "table.csv"
         if not path.exists():
