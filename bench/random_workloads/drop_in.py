@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from random_workloads.case import Case, to_floats
+from random_workloads.case import Case, NDArray, to_floats
 from random_workloads.groups import Keys, add_statistic
 from random_workloads.inputs import TABLE_DTYPES, Input, add_infinities, draw_container, draw_shape, draw_values, st
 from random_workloads.ordering import add_selection_peers
@@ -25,6 +25,17 @@ def without_infinities(result: Any) -> Any:
     return np.nan_to_num(to_floats(result), nan=np.nan, posinf=np.nan, neginf=np.nan)
 
 
+def matches_numpy(name: str, x: NDArray, arguments: list[Any], axis: Any, result: Any) -> bool:
+    """Whether a result is NumPy's. For a quantile that is exactly an element next to an infinity, it may be that element instead of NaN."""
+    call = partial(getattr(np, name), x, *arguments, axis=axis)
+    expected = call()
+    if not name.endswith("median") and np.shape(result) == np.shape(expected):
+        lower = call(method="lower")
+        is_the_element = (lower == call(method="higher")) & (lower == result)
+        expected = np.where(np.isnan(expected) & is_the_element, lower, expected)
+    return np.array_equal(result, expected, equal_nan=True)
+
+
 def add_numpy_quantile(case: Case, module: Any) -> None:
     data = draw_numpy_input(case, nan_chance=0.4)
     name = case.choose({"median": 3, "quantile": 2, "percentile": 3})
@@ -38,7 +49,7 @@ def add_numpy_quantile(case: Case, module: Any) -> None:
     add_quantile_peers(case, data, q, "linear")
     if "infinities" in case.traits:
         # These calls keep NumPy's NaN where faster peers interpolate to an infinity. So NumPy checks them, and the peers still count.
-        case.is_valid = lambda result: np.array_equal(result, getattr(np, name)(data.x, *arguments, axis=axis), equal_nan=True)
+        case.is_valid = partial(matches_numpy, name, data.x, arguments, axis)
         case.peers = {label: peer._replace(read=without_infinities) for label, peer in case.peers.items()}
 
 

@@ -76,6 +76,16 @@ def test_wrong_indices_and_errors_fail(bench):
     assert "ZeroDivisionError" in bench.measure.verify(0, case).failure
 
 
+@pytest.mark.filterwarnings("ignore")
+@pytest.mark.parametrize(("q", "result", "is_right"), [
+    (0.5, 2, True), (0.5, float("nan"), True), (0.5, 1, False), (0.5, float("inf"), False),
+    (0.25, 1.5, True), (0.25, float("nan"), False), (0.75, 2, False),
+])
+def test_a_quantile_next_to_an_infinity_may_be_the_element(bench, q, result, is_right):
+    x = bench.inputs.np.array([1, 2, float("inf")])
+    assert bench.drop_in.matches_numpy("quantile", x, [q], None, result) == is_right
+
+
 def test_the_report_names_the_kind_that_loses(bench, capsys):
     outcomes = []
     for call, dtype, speedup in [("sort", "int64", 0.5), ("sort", "uint8", 4), ("topk", "int64", 2), ("topk", "uint8", 4)] * 3:
