@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* unpacked_kernels.h - SIMD kernels for unpacked_matmul.c. They read weights of f32, bf16 or f16 as stored, and compute in f32. */
+/*
+ * unpacked_kernels.h - SIMD kernels for unpacked_matmul.c. They read weights of f32, bf16 or f16 as stored, and compute in f32. `dots` and
+ * `axpys` also take weights of f64. Then x and the result are f64 too.
+ */
 #ifndef ST_TENSOR_UNPACKED_KERNELS_H
 #define ST_TENSOR_UNPACKED_KERNELS_H
 
@@ -13,12 +16,17 @@ enum { ST_FEW_ROWS = 4 }; /* most rows of x for `dots` and `axpys` */
 enum { ST_TAIL = 3 };     /* most rows of x for `tail` */
 enum { ST_STRIP = 24 };   /* rows of weights for `strip` */
 
-/* A row-major matrix of f32, bf16 or f16. */
+/* A row-major matrix of f64, f32, bf16 or f16. */
 typedef struct st_weights {
     const void *elements;
     size_t stride; /* in elements */
     st_dtype dtype;
 } st_weights;
+
+static inline size_t st_weight_size(st_dtype dtype) {
+    if (dtype == ST_F64) return sizeof(double);
+    return dtype == ST_F32 ? sizeof(float) : sizeof(uint16_t);
+}
 
 /* Walks through `length` bytes of each row of a matrix in the order of addresses, by `step` bytes at a time. */
 typedef struct st_prefetcher {
@@ -32,10 +40,10 @@ typedef struct st_unpacked_kernels {
     size_t lanes;    /* floats in a register */
     size_t tiles[2]; /* into how many tiles `strip` divides its rows, for 1 and 2 vectors */
     /* out (+)= x w^T, where x is rows x terms and w is cols x terms. */
-    void (*dots)(size_t rows, size_t cols, size_t terms, const float *x, size_t x_stride, st_weights w, float *out, size_t out_stride,
+    void (*dots)(size_t rows, size_t cols, size_t terms, const void *x, size_t x_stride, st_weights w, void *out, size_t out_stride,
                  int add);
     /* sums += x w, where w is terms x cols. The rows of sums are padded to a multiple of 2 * lanes. */
-    void (*axpys)(size_t rows, size_t cols, size_t terms, const float *x, size_t x_stride, st_weights w, float *sums, size_t sums_stride);
+    void (*axpys)(size_t rows, size_t cols, size_t terms, const void *x, size_t x_stride, st_weights w, void *sums, size_t sums_stride);
     /*
      * sums = w panel, where w is ST_STRIP x depth, and panel and sums have `vectors` (1 or 2) registers in a row. Rounds as
      * st_matmul_kernel's tile. Advances the prefetcher meanwhile.

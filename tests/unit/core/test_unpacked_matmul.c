@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* test_unpacked_matmul.c - products of few rows with weights of f32, bf16 and f16, on every instruction set. */
+/* test_unpacked_matmul.c - products of few rows with weights of f64, f32, bf16 and f16, on every instruction set. */
 #include <float.h>
 #include <math.h>
 #include <setjmp.h>
@@ -123,6 +123,74 @@ static void test_random_products(void **state) {
     }
 }
 
+/* Integers up to 2^20 have exact sums in f64, in any order, but not in f32. A divisor makes the sums round. */
+static double *random_doubles(st_random *random, size_t count, double divisor) {
+    double *doubles = malloc(count * sizeof *doubles);
+    for (size_t i = 0; i < count; i++) doubles[i] = (double)st_random_between(random, -(1 << 20), 1 << 20) / divisor;
+    return doubles;
+}
+
+static double *multiply_doubles(const st_context *context, int32_t threads, st_product product) {
+    const size_t count = product.batches * product.out_batch;
+    double *out = malloc(count * sizeof *out);
+    void *workspace = malloc(st_product_workspace(st_resources_of(context), threads, &product));
+    for (size_t i = 0; i < count; i++) out[i] = 1;
+    product.out = out;
+    st_product_run(st_resources_of(context), threads, &product, workspace);
+    free(workspace);
+    return out;
+}
+
+static void check_exact_doubles(const st_product *p, const double *out) {
+    for (size_t i = 0; i < p->batches * p->rows; i++, out += p->out_row) {
+        const double *x = (const double *)p->a.numbers + i * p->a.row, *w = (const double *)p->b.numbers + i / p->rows * p->b.batch;
+        assert_true(out[p->cols] == 1);
+        for (size_t col = 0; col < p->cols; col++) {
+            double sum = p->bias != NULL ? ((const double *)p->bias)[col] : p->add;
+            for (size_t term = 0; term < p->terms; term++) sum += x[term] * w[term * p->b.row + col * p->b.col];
+            assert_true(out[col] == sum);
+        }
+    }
+}
+
+static void check_random_doubles(st_random *random, const st_context *context, int is_exact) {
+    const int is_transposed = st_random_chance(random, 1, 2);
+    const size_t batches = 1 + st_random_below(random, 2), rows = 1 + st_random_below(random, ST_FEW_ROWS);
+    const size_t length = pick(random, (size_t[]){128, 129, 135, 143, 250, 700, 1031, 2100}); /* of a row of weights */
+    const size_t lines = pick(random, (size_t[]){2, 3, 4, 7, 17, 50, 75, length < 200 ? 1100 : 64});
+    const size_t cols = is_transposed ? lines : length, terms = is_transposed ? length : lines;
+    double *x = random_doubles(random, batches * rows * (terms + 1), is_exact ? 1 : 3),
+           *w = random_doubles(random, batches * cols * terms, 1);
+    st_product product = {.dtype = ST_F64,
+                          .add = st_random_chance(random, 1, 2),
+                          .batches = batches,
+                          .rows = rows,
+                          .cols = cols,
+                          .terms = terms,
+                          .a = {x, terms + 1, 1, rows * (terms + 1)},
+                          .b = {w, is_transposed ? 1 : cols, is_transposed ? terms : 1, cols * terms},
+                          .out_row = cols + 1,
+                          .out_batch = rows * (cols + 1)};
+    if (product.add && st_random_chance(random, 1, 2)) product.bias = w;
+    assert_true(st_unpacked_suits(&product));
+    double *serial = multiply_doubles(context, 1, product), *parallel = multiply_doubles(context, 3, product);
+    if (is_exact) check_exact_doubles(&product, serial);
+    assert_memory_equal(serial, parallel, batches * product.out_batch * sizeof *serial);
+    void *const buffers[] = {x, w, serial, parallel};
+    for (size_t i = 0; i < sizeof buffers / sizeof *buffers; i++) free(buffers[i]);
+}
+
+static void test_few_rows_of_doubles(void **state) {
+    (void)state;
+    st_random random;
+    st_random_seed(&random, 7);
+    for (size_t i = 0; i < sizeof disabled / sizeof *disabled; i++) {
+        st_context *context = context_without(disabled[i], 3);
+        for (int round = 0; round < ROUNDS; round++) check_random_doubles(&random, context, round % 2 == 0);
+        st_context_destroy(context);
+    }
+}
+
 /* However the rows are divided into blocks, panels and a tail, each has the same bits. */
 static void test_more_than_four_rows_round_alike(void **state) {
     (void)state;
@@ -172,6 +240,6 @@ static void test_every_half_widens_exactly(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_products), cmocka_unit_test(test_more_than_four_rows_round_alike),
-                                       cmocka_unit_test(test_every_half_widens_exactly)};
+                                       cmocka_unit_test(test_few_rows_of_doubles), cmocka_unit_test(test_every_half_widens_exactly)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
