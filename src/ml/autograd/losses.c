@@ -12,6 +12,7 @@
 
 /* The approximate cycles per element of a softmax or its gradient, for st_tape_parallel_for. */
 enum { SOFTMAX_CYCLES = 3 };
+enum { MIN_EXPONENTIALS = 256 }; /* in one call of a kernel, if the rows allow it */
 
 typedef struct rows_back {
     const st_tape *tape;
@@ -26,15 +27,18 @@ typedef struct rows_back {
 /* Computes dx = (softmax - one_hot(label)) * share for rows [first, end), where softmax = exp(logs) from the forward pass. */
 static void back_cross_entropy_rows(void *argument, size_t first, size_t end) {
     const rows_back *r = argument;
-    for (size_t row = first; row < end; row++) {
-        const size_t size = r->tape->size;
-        const size_t at = row * r->cols * size;
-        if (r->labels[row] >= 0) {
-            r->tape->kernels->scaled_exp(r->cols, r->logs + at, r->share, r->dx + at, r->add);
-            r->tape->kernels->fill(1, -r->share, r->dx + at + (size_t)r->labels[row] * size, 1);
-        } else if (!r->add) { /* a row with a negative label is ignored, so its gradient is 0 */
-            memset(r->dx + at, 0, r->cols * size);
+    const size_t size = r->tape->size, pitch = r->cols * size;
+    for (size_t row = first; row < end;) {
+        if (r->labels[row] < 0) { /* a row with a negative label is ignored, so its gradient is 0 */
+            if (!r->add) memset(r->dx + row * pitch, 0, pitch);
+            row++;
+            continue;
         }
+        /* Short rows share a call, because each alone would fill no vector. */
+        size_t rows = 1;
+        while (rows * r->cols < MIN_EXPONENTIALS && row + rows < end && r->labels[row + rows] >= 0) rows++;
+        r->tape->kernels->scaled_exp(rows * r->cols, r->logs + row * pitch, r->share, r->dx + row * pitch, r->add);
+        for (; rows > 0; rows--, row++) r->tape->kernels->fill(1, -r->share, r->dx + row * pitch + (size_t)r->labels[row] * size, 1);
     }
 }
 

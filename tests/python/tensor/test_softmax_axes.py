@@ -12,7 +12,8 @@ def log_softmax(x, axis):
 
 
 @pytest.mark.parametrize("dtype, tolerance", [("float32", 1e-5), ("float64", 1e-13)])
-@pytest.mark.parametrize("shape, axis", [((2, 5, 15), 1), ((2, 5, 16), 1), ((3, 21, 23, 47), 1), ((1, 600), 0), ((900, 4, 5), -3)])
+@pytest.mark.parametrize("shape, axis", [((2, 5, 15), 1), ((2, 5, 16), 1), ((3, 21, 23, 47), 1), ((1, 600), 0), ((900, 4, 5), -3),
+                                         ((301, 2), 1), ((100, 11), 1)])
 def test_values_and_gradients(shape, axis, dtype, tolerance):
     rng = numpy.random.default_rng(1)
     numbers, upstream = (3 * rng.standard_normal(shape) + 100).astype(dtype), rng.standard_normal(shape).astype(dtype)
@@ -52,6 +53,17 @@ def test_the_cross_entropy_of_a_segmentation(shape):
     numpy.testing.assert_allclose(x.grad.numpy() * counts.sum(), (numpy.exp(logs) - is_label) * counts, atol=1e-6)
     with pytest.raises(ValueError, match=f"there are {shape[1]} classes"):
         st.nn.functional.cross_entropy(x, st.tensor(labels + 1))
+
+
+@pytest.mark.parametrize("classes", [2, 9, 300])
+def test_ignored_rows_among_others(classes):
+    rng = numpy.random.default_rng(4)
+    numbers, labels = rng.standard_normal((500, classes)), rng.integers(0, classes, 500)
+    is_counted = ~numpy.isin(numpy.arange(500), [0, 5, 6, 400, 499])
+    x, targets = st.tensor(numbers, dtype=st.float64, requires_grad=True), st.tensor(numpy.where(is_counted, labels, -100))
+    (st.nn.functional.cross_entropy(x, targets) + st.nn.functional.cross_entropy(x, targets)).backward()  # one adds to the other
+    expected = 2 * (numpy.exp(log_softmax(numbers, 1)) - numpy.eye(classes)[labels]) * is_counted[:, None]
+    numpy.testing.assert_allclose(x.grad.numpy() * is_counted.sum(), expected, atol=1e-13)
 
 
 @pytest.mark.parametrize("side", [4, 64])
