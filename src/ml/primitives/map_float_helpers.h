@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * map_float_helpers.h - the helpers of elementwise_list.h for T = float (IS_F32) or double. The float versions have no branches or calls,
- * so loops over them vectorize. The double versions call libm.
+ * so loops over them vectorize. The double versions call libm, except for those that real_functions.h has for AVX2.
  */
 #ifndef ST_PRIMITIVES_MAP_FLOAT_HELPERS_H
 #define ST_PRIMITIVES_MAP_FLOAT_HELPERS_H

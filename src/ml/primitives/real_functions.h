@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * real_functions.h - elementary functions and the normal CDF. The f32 versions have no branches or calls, so loops over them
- * vectorize. The f64 versions call libm. NaN propagates. test_real_functions.c checks the error bounds stated here.
+ * vectorize. In kernels for AVX2 and AVX-512, so do exp, expm1, log, log1p, tanh and sigmoid of f64. The other f64 versions call libm.
+ * NaN propagates. test_real_functions.c checks the error bounds stated here.
  */
 #ifndef ST_PRIMITIVES_REAL_FUNCTIONS_H
 #define ST_PRIMITIVES_REAL_FUNCTIONS_H
@@ -226,22 +227,109 @@ INLINE double far_sine(double x, int quarters) {
 
 INLINE int is_far_f32(float x) { return fabsf(x) >= 0x1p26f; }
 
+/* ---- f64 functions ---- */
+
+/* With only two lanes, exp and log would be slower than libm's. One call to libm keeps a whole loop scalar, so all five change together. */
+#if defined(__AVX2__) && defined(__FMA__)
+enum { IS_EXP_VECTORIZED_f32 = 1, IS_EXP_VECTORIZED_f64 = 1 };
+
+/* The double that is nearest to ln 2, and the remainder. */
+#define LN2_F64 0x1.62e42fefa39efp-1
+#define LN2_REST_F64 0x1.abc9e3b39803fp-56
+
+/* exp(x) = 2^n (1 + high + low), where `high` is the exact x - n LN2_F64, and `low` is much smaller. */
+typedef struct exp_parts {
+    uint64_t n; /* in two's complement */
+    double high, low;
+} exp_parts;
+
+/* For |x| < 750. Taylor's series of exp(r) for |r| <= ln 2 / 2, whose first omitted term is r^14 / 14! < 2^-57. */
+INLINE exp_parts split_exp(double x) {
+    const double shifted = fma(x, 0x1.71547652b82fep0, WHOLE), n = shifted - WHOLE; /* x / ln 2 */
+    const double high = fma(-n, LN2_F64, x), excess = n * LN2_REST_F64, r = high - excess, q = r * r;
+    /* Two independent chains. They form no higher power than q, which could underflow. */
+    const double even = fma(q, fma(q, fma(q, fma(q, 1.0 / 479001600, 1.0 / 3628800), 1.0 / 40320), 1.0 / 720), 1.0 / 24);
+    const double odd = fma(q, fma(q, fma(q, fma(q, 1.0 / 6227020800, 1.0 / 39916800), 1.0 / 362880), 1.0 / 5040), 1.0 / 120);
+    const double tail = fma(r, fma(r, fma(r, odd, even), 1.0 / 6), 1.0 / 2);
+    return (exp_parts){.n = long_bits_of(shifted) - long_bits_of(WHOLE), .high = high, .low = fma(q, tail, -excess)};
+}
+
+/* Below this, x^2 does not change exp(x) or expm1(x). Such an x is kept out of the series, because a product that underflows is slow. */
+#define NEGLIGIBLE_F64 0x1p-54
+
+/* Accurate to 1 ulp. The scaling by 2^n takes two steps, because n ranges from -1076 to 1024. */
+INLINE double exp_f64(double x) {
+    const double capped = x > 710 ? 710 : x, above_zero = x < -746 ? 0 : capped; /* masked scores would underflow too */
+    const exp_parts e = split_exp(fabs(x) < NEGLIGIBLE_F64 ? 0 : above_zero);
+    const double sum = 1 + e.high, rounding_error = (1 - sum) + e.high;
+    const uint64_t exponents = e.n + 1023 + 1023, first = exponents / 2;
+    const double result = (sum + (rounding_error + e.low)) * of_long_bits(first << 52) * of_long_bits((exponents - first) << 52);
+    return x < -746 ? 0 : result;
+}
+
+/* Accurate to 2 ulp. It computes half of the result, because 2^1024 is not a double. */
+INLINE double expm1_f64(double x) {
+    const double capped = x > 710 ? 710 : x, within = x < -40 ? -40 : capped;
+    const exp_parts e = split_exp(fabs(x) < NEGLIGIBLE_F64 ? 0 : within);
+    const double half_power = of_long_bits((e.n + 1022) << 52);
+    const double result = 2 * fma(half_power, e.low, fma(half_power, e.high, half_power - 0.5));
+    return fabs(x) < NEGLIGIBLE_F64 ? x : result;
+}
+
+/* Accurate to 3 ulp. From 20 on, the result rounds to 1. */
+INLINE double tanh_f64(double x) {
+    const double grown = expm1_f64(fabs(x) > 20 ? 40 : 2 * fabs(x));
+    return copysign(grown / (grown + 2), x);
+}
+
+/*
+ * log(x) + correction, for a correction below 2^-52. Same method as log_f32, with terms up to s^21; the next is below 2^-60 of the result.
+ * The first term, 2 s, equals f - h + s h with h = f^2 / 2. In that form, the rounding error of s affects only the small terms.
+ */
+INLINE double corrected_log(double x, double correction) {
+    const uint64_t root_half = 0x3fe6a09e667f3bcd, mantissa = 0xfffffffffffff, bias = (uint64_t)1024 << 52;
+    const double lift = x < 0x1p-1022 ? 0x1p54 : 1, offset = x < 0x1p-1022 ? 0x1p52 + 1024 + 54 : 0x1p52 + 1024;
+    const uint64_t above = long_bits_of(x * lift) - root_half;
+    const double n = of_long_bits((above + bias) >> 52 | long_bits_of(0x1p52)) - offset;
+    const double f = of_long_bits((above & mantissa) + root_half) - 1, h = f * f / 2, s = f / (2 + f), q = s * s, p = q * q;
+    const double even = fma(p, fma(p, fma(p, fma(p, 2.0 / 19, 2.0 / 15), 2.0 / 11), 2.0 / 7), 2.0 / 3);
+    const double odd = fma(p, fma(p, fma(p, fma(p, 2.0 / 21, 2.0 / 17), 2.0 / 13), 2.0 / 9), 2.0 / 5);
+    const double small = fma(s, fma(q, fma(q, odd, even), h), fma(n, LN2_REST_F64, correction));
+    const double result = fma(n, LN2_F64, f + (small - h));
+    const double of_positive = x < INFINITY ? result : x, of_others = x == 0 ? -INFINITY : NAN;
+    return x > 0 ? of_positive : of_others;
+}
+
+/* Accurate to 1 ulp. */
+INLINE double log_f64(double x) { return corrected_log(x, 0); }
+
+/* Accurate to 1 ulp. Same method as log1p_f32. */
+INLINE double log1p_f64(double x) {
+    const double sum = 1 + x;
+    return copysign(corrected_log(sum, (x - (sum - 1)) / sum), x);
+}
+
+#else
+enum { IS_EXP_VECTORIZED_f32 = 1, IS_EXP_VECTORIZED_f64 = 0 };
+
+INLINE double exp_f64(double x) { return exp(x); }
+INLINE double expm1_f64(double x) { return expm1(x); }
+INLINE double tanh_f64(double x) { return tanh(x); }
+INLINE double log_f64(double x) { return log(x); }
+INLINE double log1p_f64(double x) { return log1p(x); }
+#endif
+
+INLINE double sigmoid_f64(double x) { return 1 / (1 + exp_f64(-x)); }
 INLINE double pow_f64(double x, double y) { return y == 1 ? x : y == 2 ? x * x : y == 3 ? x * x * x : pow(x, y); }
 INLINE double sine_f64(double x, int quarters) { return far_sine(x, quarters); }
-INLINE double exp_f64(double x) { return exp(x); }
-INLINE double log_f64(double x) { return log(x); }
-INLINE double expm1_f64(double x) { return expm1(x); }
-INLINE double log1p_f64(double x) { return log1p(x); }
 INLINE double log2_f64(double x) { return log2(x); }
 INLINE double log10_f64(double x) { return log10(x); }
 INLINE double erf_f64(double x) { return erf(x); }
 INLINE double atan2_f64(double y, double x) { return atan2(y, x); }
 INLINE double hypot_f64(double x, double y) { return hypot(x, y); }
 INLINE double fmod_f64(double x, double y) { return fmod(x, y); }
-INLINE double tanh_f64(double x) { return tanh(x); }
-INLINE double sigmoid_f64(double x) { return 1 / (1 + exp(-x)); }
 INLINE double normal_f64(double x, double *density) {
-    *density = exp(-x * x / 2) * 0.3989422804014327;
+    *density = exp(-x * x / 2) * 0.3989422804014327; /* erfc keeps the loop scalar, where libm's exp is faster than exp_f64 */
     return erfc(-x * 0.7071067811865476) / 2;
 }
 INLINE float sqrt_f32(float x) { return sqrtf(x); }

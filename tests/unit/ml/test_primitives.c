@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_primitives.c - the primitives in C: every entry's gradients, instruction sets, threads, errors and failing allocations. */
+#include <float.h>
 #include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -129,7 +130,49 @@ static void fill(st_random *random, st_dtype type, void *to) {
     }
 }
 
-static void assert_kernels_agree(int32_t op, st_dtype type, st_map_kernel *portable, st_map_kernel *other, const void *const *operands) {
+/* The ulps by which an f64 kernel may differ from the portable one. That has libm's exp, log and tanh, and those for AVX2 have their own.
+ */
+static double allowed_ulps(int32_t op, int is_derivative) {
+    switch (op) {
+        case ST_MAP_EXP:
+        case ST_MAP_LOG:
+        case ST_MAP_LOG1P: return is_derivative ? 0 : 1;
+        case ST_MAP_EXPM1: return is_derivative ? 0 : 2;
+        case ST_MAP_TANH:
+        case ST_MAP_SIGMOID: return is_derivative ? 0 : 3;
+        /* The rest combine up to three of those. */
+        case ST_MAP_ASINH:
+        case ST_MAP_ACOSH:
+        case ST_MAP_ATANH:
+        case ST_MAP_GELU_GATE: return is_derivative ? 0 : 6;
+        case ST_MAP_POW:
+        case ST_MAP_ERF:
+        case ST_MAP_ERFC:
+        case ST_MAP_ERFINV: return is_derivative ? 6 : 0;
+        case ST_MAP_LOGADDEXP:
+        case ST_MAP_XLOGY:
+        case ST_MAP_COSH:
+        case ST_MAP_SINH:
+        case ST_MAP_ELU:
+        case ST_MAP_LOG_SIGMOID:
+        case ST_MAP_SOFTPLUS:
+        case ST_MAP_SILU:
+        case ST_MAP_MISH:
+        case ST_MAP_GELU_TANH: return 6;
+        default: return 0;
+    }
+}
+
+/* The size of the terms of a formula whose terms can cancel, or else 0. */
+static double size_of_terms(int32_t op, int is_derivative, const void *const *operands, size_t i) {
+    const double a = ((const double *)operands[0])[i], g = ((const double *)operands[ST_OPERAND_G])[i];
+    if (op == ST_MAP_LOGADDEXP && !is_derivative) return 1;
+    const int is_gated = op == ST_MAP_SILU || op == ST_MAP_MISH || op == ST_MAP_GELU_TANH;
+    return is_gated && is_derivative ? fabs(g) * (1 + fabs(a)) : 0;
+}
+
+static void assert_kernels_agree(int32_t op, int is_derivative, st_dtype type, st_map_kernel *portable, st_map_kernel *other,
+                                 const void *const *operands) {
     if (portable == NULL) return;
     union {
         float singles[NUMBERS];
@@ -142,6 +185,10 @@ static void assert_kernels_agree(int32_t op, st_dtype type, st_map_kernel *porta
     for (size_t i = 0; i < NUMBERS; i++) {
         const int are_nan =
             type == ST_F32 ? isnan(a.singles[i]) && isnan(b.singles[i]) : type == ST_F64 && isnan(a.doubles[i]) && isnan(b.doubles[i]);
+        if (type == ST_F64 && isfinite(a.doubles[i]) && a.doubles[i] != b.doubles[i]) {
+            const double ulp = DBL_EPSILON * fmax(fabs(a.doubles[i]), size_of_terms(op, is_derivative, operands, i));
+            if (fabs(a.doubles[i] - b.doubles[i]) <= allowed_ulps(op, is_derivative) * ulp) continue;
+        }
         if (!are_nan && memcmp(a.bytes + i * size, b.bytes + i * size, size) != 0)
             fail_msg("%s in %s: element %zu differs", st_map_name(op), st_dtype_name(type), i);
     }
@@ -162,9 +209,9 @@ static void test_instruction_sets_agree(void **state) {
             const st_typed_kernels *a = st_typed_kernels_for(ST_ISA_PORTABLE, type), *b = st_typed_kernels_for((st_isa)isa, type);
             for (int i = 0; i < ST_KERNEL_OPERANDS; i++) fill(&random, type, memory[i]);
             for (int32_t op = 0; op < ST_MAP_COUNT; op++) {
-                assert_kernels_agree(op, type, a->map[op], b->map[op], operands);
+                assert_kernels_agree(op, 0, type, a->map[op], b->map[op], operands);
                 for (int i = 0; i < ST_MAP_OPERANDS; i++)
-                    assert_kernels_agree(op, type, a->derivative[op][i], b->derivative[op][i], operands);
+                    assert_kernels_agree(op, 1, type, a->derivative[op][i], b->derivative[op][i], operands);
             }
         }
 }
