@@ -199,6 +199,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "nearest/tree_trial": lambda: st.nearest(noise(10_000, 32), noise(10_000, 32), 5),
     "nearest/handover": lambda: st.nearest(*[np.vstack([noise(4800, 64), np.pad(noise(7200, 3), [(0, 0), (0, 61)])])] * 2, 5),
     "nearest/blocks": lambda: st.nearest(np.zeros((20_000, 128), "u1"), np.zeros((520_000, 128), "u1"), 1),
+    "random/avx2": lambda: st.randn(1000),
     "gpu_filter/sampled_rows": lambda: st.topk(noise(2, 5000), 100, device="cuda:0"),
     "gpu_filter/shared_sample": lambda: st.topk(noise(50_000), 100, device="cuda:0"),
     "gpu_filter/merged_pieces": lambda: st.topk(noise(2 * MANY), 100, device="cuda:0"),
@@ -234,7 +235,7 @@ def paths_of(name: str) -> list[str]:
 def test_an_ordinary_call_takes_the_path(name: str) -> None:
     if name in NEED_SIMD and "portable" in st.explain(noise(1000), 10, device="cpu").kernel:
         pytest.skip("needs SIMD kernels")
-    if name == "quantile/f16c" and "avx" not in st.explain(noise(1000), 10, device="cpu").kernel:
+    if name in ("quantile/f16c", "random/avx2") and "avx" not in st.explain(noise(1000), 10, device="cpu").kernel:
         pytest.skip("needs AVX2")
     if name.startswith("gpu_") and not EMULATOR.exists():
         pytest.skip(f"{EMULATOR} (the GPU emulator) is not built")

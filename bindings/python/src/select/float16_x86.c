@@ -6,18 +6,11 @@
 #include <immintrin.h>
 #include <math.h>
 
-#include "spiraltorch/device.h"
 #include "spiraltorch/trace.h"
 
 #define WITH_F16C __attribute__((target("avx,f16c")))
 
 enum { LANES = 8 };
-
-/* The library's kernels for AVX2, with their eight lanes, require F16C too. */
-int st_py_allows_f16c(const st_context *context) {
-    st_device_info cpu = {.struct_size = sizeof cpu};
-    return st_device_at(context, 0, &cpu) == ST_OK && cpu.caps.lanes >= LANES;
-}
 
 WITH_F16C static inline __m256 rounded(__m256 x) { return _mm256_cvtph_ps(_mm256_cvtps_ph(x, _MM_FROUND_TO_NEAREST_INT)); }
 
@@ -59,11 +52,6 @@ size_t st_py_combine_float16_x86(int is_mean, st_py_neighbors of, int *is_specia
     return combine(is_mean, of, is_special);
 }
 #else
-int st_py_allows_f16c(const st_context *context) {
-    (void)context;
-    return 0;
-}
-
 size_t st_py_combine_float16_x86(int is_mean, st_py_neighbors of, int *is_special) {
     (void)is_mean;
     (void)of;

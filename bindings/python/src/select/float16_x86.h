@@ -5,8 +5,6 @@
 
 #include <stddef.h>
 
-#include "spiraltorch/context.h"
-
 /* The arguments of a formula's `combine`, and which instructions it may use. */
 typedef struct st_py_neighbors {
     const void *below, *above;
@@ -15,9 +13,6 @@ typedef struct st_py_neighbors {
     void *results;
     int allows_f16c;
 } st_py_neighbors;
-
-/* Whether the CPU has F16C, and ST_CPU_DISABLE has not turned it off with AVX2. */
-int st_py_allows_f16c(const st_context *context);
 
 /*
  * Computes the first results by ST_PY_MEAN or else ST_PY_FROM_NEARER, and returns their count: a multiple of 8, and 0 without F16C. Sets

@@ -8,6 +8,7 @@
 
 #include "arrays/numpy_arrays.h"
 #include "common/arguments.h"
+#include "common/avx2.h"
 #include "common/narrow.h"
 #include "select/float16_x86.h"
 #include "select/library_formulas.h"
@@ -114,7 +115,7 @@ static int has_nan(st_dtype dtype, const void *results, int64_t count) {
 
 /* A slice without a result has NaN for every q, so the first q suffices. */
 static st_status compute(st_context *engine, const st_py_job *work, const st_py_rows *rows, char *to) {
-    if (work->formula != NULL && work->result == ST_F16) ((st_py_formula *)work->formula->user)->allows_f16c = st_py_allows_f16c(engine);
+    if (work->formula != NULL && work->result == ST_F16) ((st_py_formula *)work->formula->user)->allows_f16c = st_py_allows_avx2(engine);
     const st_status status = st_py_compute_quantiles(engine, work, rows, to);
     const int64_t slices = st_py_rows_count(rows);
     if (status == ST_OK && st_py_is_float(work->dtype) && (work->nan == ST_QUANTILE_NAN_OMITTED || slices * work->count == 1))

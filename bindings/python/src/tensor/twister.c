@@ -4,17 +4,25 @@
  *
  * Every loop works on a block, so that compilers vectorize it. The logarithm, sine and cosine are series in plain arithmetic: unlike those
  * of a C library, they give the same bits on every platform. Where PyTorch's builds for AVX2 fuse a product and a sum, so does this file.
+ *
+ * On x86-64, the loops are compiled a second time for AVX2. Both versions do the same operations, so they give the same bits.
  */
 #include "tensor/twister.h"
 
 #include <math.h>
 #include <string.h>
 
+#include "common/avx2.h"
 #include "common/fp_env.h"
 #include "common/handles.h"
+#include "spiraltorch/trace.h"
 #include "tensor/values.h"
 
 enum { WORDS = ST_PY_TWISTER_WORDS, LAG = 397, BLOCK = 512, GROUP = 16, HALF_GROUP = GROUP / 2, MIN_WITHOUT_GIL = 4096 };
+enum { MIN_FOR_AVX2 = 64 }; /* fewer numbers do not repay asking for the instruction set */
+
+/* Such a function is compiled for the instruction set of its caller. */
+#define INLINE static inline __attribute__((always_inline))
 
 /* The same order as in _tensor/twister.py. */
 typedef enum distribution { UNIFORM, NORMAL_IN_GROUPS, NORMAL, EXPONENTIAL, BERNOULLI, GAMMA, POISSON, BINOMIAL } distribution;
@@ -27,7 +35,7 @@ static inline uint32_t twisted(uint32_t word, uint32_t next) {
     return ((word & 0x80000000U) | (next & 0x7FFFFFFFU)) >> 1 ^ ((0U - (next & 1)) & 0x9908B0DFU);
 }
 
-static void regenerate(st_py_twister *g) {
+INLINE void regenerate(st_py_twister *g) {
     uint32_t *w = g->words;
     for (int i = 0; i < WORDS - LAG; i++) w[i] = w[i + LAG] ^ twisted(w[i], w[i + 1]);
     for (int i = WORDS - LAG; i < WORDS - 1; i++) w[i] = w[i + LAG - WORDS] ^ twisted(w[i], w[i + 1]);
@@ -42,8 +50,11 @@ static inline uint32_t tempered(uint32_t word) {
     return word ^ word >> 18;
 }
 
+/* This keeps next_word small. */
+__attribute__((noinline)) static void regenerate_by_call(st_py_twister *g) { regenerate(g); }
+
 static inline uint32_t next_word(st_py_twister *g) {
-    if (g->used >= WORDS) regenerate(g);
+    if (g->used >= WORDS) regenerate_by_call(g);
     return tempered(g->words[g->used++]);
 }
 
@@ -52,7 +63,7 @@ static inline uint64_t next_pair(st_py_twister *g) {
     return high << 32 | next_word(g);
 }
 
-static void draw_words(st_py_twister *g, uint32_t *restrict to, int count) {
+INLINE void draw_words(st_py_twister *g, uint32_t *restrict to, int count) {
     while (count > 0) {
         if (g->used >= WORDS) regenerate(g);
         const uint32_t *from = g->words + g->used;
@@ -75,7 +86,7 @@ double st_py_twister_uniform(st_py_twister *g) {
 }
 
 /* Draws at most BLOCK numbers in [0, 1), with 53 bits from two words or with 24 bits from one. */
-static void draw_fractions(st_py_twister *g, int is_double, double *restrict to, int count) {
+INLINE void draw_fractions(st_py_twister *g, int is_double, double *restrict to, int count) {
     uint32_t words[2 * BLOCK];
     draw_words(g, words, is_double ? 2 * count : count);
     /* NOLINTBEGIN(clang-analyzer-core.*): draw_words has written these words */
@@ -91,7 +102,7 @@ static void draw_fractions(st_py_twister *g, int is_double, double *restrict to,
 static inline double rounded(double x, int is_double) { return is_double ? x : (double)(float)x; }
 
 /* The logarithm of a positive normal number 2^e m, by the series of 2 atanh((m - 1) / (m + 1)) for m near 1. */
-static inline double logarithm(double x, int is_double) {
+INLINE double logarithm(double x, int is_double) {
     const uint64_t one = 0x3FF0000000000000, root_of_half = 0x3FE6A09E667F3BCD;
     uint64_t bits;
     memcpy(&bits, &x, sizeof bits);
@@ -110,7 +121,7 @@ typedef struct point {
 } point;
 
 /* The cosine and sine of an angle from 0 to 2 pi, by Taylor's series around the nearest multiple of pi / 2. */
-static inline point on_circle(double angle, int is_double) {
+INLINE point on_circle(double angle, int is_double) {
     const int32_t quarters = (int32_t)(angle * (4 / TAU) + 0.5);
     const double r = (angle - quarters * 0x1.921FB544p0) - quarters * 0x1.0B4611A626331p-34, z = r * r;
     const double sine_rest = -1 / 39916800.0 + z * (1 / 6227020800.0 + z * (-1 / 1307674368000.0 + z * (1 / 355687428096000.0)));
@@ -124,7 +135,7 @@ static inline point on_circle(double angle, int is_double) {
 }
 
 /* Box and Muller's transform of two uniform numbers into two normal ones. For float, the angle is rounded as in PyTorch. */
-static inline point box_muller(double for_radius, double for_angle, int is_double) {
+INLINE point box_muller(double for_radius, double for_angle, int is_double) {
     const double radius = sqrt(-2 * logarithm(1 - for_radius, is_double));
     const point direction = on_circle(rounded(rounded(TAU, is_double) * for_angle, is_double), is_double);
     return (point){radius * direction.x, radius * direction.y};
@@ -140,7 +151,7 @@ double st_py_twister_normal(st_py_twister *g) {
 }
 
 /* The first half of each group gives the radii, and the second half the angles. */
-static void transform_groups(double *block, int count, int is_double) {
+INLINE void transform_groups(double *block, int count, int is_double) {
     double first[BLOCK / 2], second[BLOCK / 2];
     const int64_t groups = count / GROUP;
     const size_t size = HALF_GROUP * sizeof(double);
@@ -167,13 +178,13 @@ static void transform_groups(double *block, int count, int is_double) {
 /* ---- filling --------------------------------------------------------------------------------------------------------- */
 
 typedef struct request {
-    int distribution, is_double;
+    int distribution, is_double, allows_avx2;
     double a, b;
     void *out;
     const double *first, *second; /* each element's parameters, for GAMMA, POISSON and BINOMIAL */
 } request;
 
-static void scale_and_shift(double *block, int count, int is_double, double scale, double shift) {
+INLINE void scale_and_shift(double *block, int count, int is_double, double scale, double shift) {
     if (scale == 1 && shift == 0) return;
     if (is_double)
         for (int i = 0; i < count; i++) block[i] = fma(block[i], scale, shift);
@@ -181,7 +192,7 @@ static void scale_and_shift(double *block, int count, int is_double, double scal
         for (int i = 0; i < count; i++) block[i] = rounded(block[i] * scale + shift, 0);
 }
 
-static void draw_block(st_py_twister *g, request r, int64_t start, double *restrict block, int count) {
+INLINE void draw_block(st_py_twister *g, request r, int64_t start, double *restrict block, int count) {
     const double a = rounded(r.a, r.is_double), b = rounded(r.b, r.is_double);
     switch ((distribution)r.distribution) {
         case UNIFORM: /* in [a, b), even after rounding */
@@ -219,7 +230,7 @@ static void draw_block(st_py_twister *g, request r, int64_t start, double *restr
     }
 }
 
-static void fill_range(st_py_twister *g, request r, int64_t start, int64_t end) {
+INLINE void fill_range(st_py_twister *g, request r, int64_t start, int64_t end) {
     double block[BLOCK];
     for (; start < end; start += BLOCK) {
         const int count = end - start < BLOCK ? (int)(end - start) : BLOCK;
@@ -229,10 +240,27 @@ static void fill_range(st_py_twister *g, request r, int64_t start, int64_t end) 
     }
 }
 
+#if defined(__x86_64__)
+__attribute__((target("avx2,fma"))) static void fill_range_avx2(st_py_twister *g, request r, int64_t start, int64_t end) {
+    st_trace_note_path("random/avx2");
+    fill_range(g, r, start, end);
+}
+#endif
+
+static void dispatch_range(st_py_twister *g, request r, int64_t start, int64_t end) {
+#if defined(__x86_64__)
+    if (r.allows_avx2) {
+        fill_range_avx2(g, r, start, end);
+        return;
+    }
+#endif
+    fill_range(g, r, start, end);
+}
+
 static void fill(st_py_twister *g, request r, int64_t count) {
     ST_PY_PLAIN_FLOATS;
-    fill_range(g, r, 0, count);
-    if (r.distribution == NORMAL_IN_GROUPS && count % GROUP != 0) fill_range(g, r, count - GROUP, count); /* it overlaps the last group */
+    dispatch_range(g, r, 0, count);
+    if (r.distribution == NORMAL_IN_GROUPS && count % GROUP != 0) dispatch_range(g, r, count - GROUP, count); /* overlaps the last group */
 }
 
 static void fill_integers(st_py_twister *g, int64_t *to, int64_t count, uint64_t low, uint64_t span, int is_wide) {
@@ -264,12 +292,19 @@ PyObject *st_py_twister_floats(PyObject *module, PyObject *arguments) {
     long long count;
     request r = {.out = NULL};
     st_py_views views = {.count = 0};
-    (void)module;
     if (!PyArg_ParseTuple(arguments, "OOLpidd|OO:twister_floats", &state, &out, &count, &r.is_double, &r.distribution, &r.a, &r.b, &first,
                           &second))
         return NULL;
     if (r.distribution < UNIFORM || r.distribution > BINOMIAL || (r.distribution == NORMAL_IN_GROUPS && count < GROUP))
         return PyErr_Format(PyExc_ValueError, "distribution: %d is unknown, or needs more than %lld elements", r.distribution, count);
+    /* The others call a scalar function for each number, which is slow amid AVX2 code. */
+    const int is_vectorized = r.distribution != NORMAL && r.distribution < GAMMA;
+    if (is_vectorized && count >= MIN_FOR_AVX2) {
+        st_py_context *context = st_py_context_enter_here(st_py_state_of(module));
+        if (context == NULL) return NULL;
+        r.allows_avx2 = st_py_allows_avx2(st_py_context_engine(context));
+        st_py_context_drop(context); /* leaving it could run a warning's handler while the generator is locked */
+    }
     st_py_twister *g = open_state(&views, state);
     int is_ready = g && (r.out = st_py_views_open(&views, out, "out", count, r.is_double ? sizeof(double) : sizeof(float), 1));
     if (is_ready && r.distribution >= GAMMA) is_ready = !!(r.first = st_py_views_open(&views, first, "first", count, sizeof(double), 0));
