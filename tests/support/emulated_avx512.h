@@ -204,6 +204,11 @@ EMU_GATHER(i32gather_epi32, __m512i, uint32_t, __m512i, int32_t) EMU_GATHER(i32g
 EMU_GATHER(i32gather_epi64, __m512i, uint64_t, __m256i, int32_t) EMU_GATHER(i32gather_pd, __m512d, uint64_t, __m256i, int32_t)
 EMU_GATHER(i64gather_epi64, __m512i, uint64_t, __m512i, int64_t) EMU_GATHER(i64gather_pd, __m512d, uint64_t, __m512i, int64_t)
 
+/* Lookups in a table of 16 bytes, which each 128-bit block has a copy of. */
+EMU_PLAIN(_mm512, broadcast_i32x4, __m512i, uint32_t, (__m128i a), EMU_AT(uint32_t, a)[i % 4])
+EMU_PLAIN(_mm512, shuffle_epi8, __m512i, uint8_t, (__m512i a, __m512i b),
+          EMU_B(uint8_t) & 0x80 ? 0 : EMU_AT(uint8_t, a)[i / 16 * 16 + EMU_B(uint8_t) % 16])
+
 /* Shuffles by an immediate: of the four lanes of each group, and of the four 128-bit blocks. */
 #define EMU_OF_FOUR(i) ((i) / 4 * 4 + (n >> 2 * ((i) % 4) & 3))
 #define EMU_BLOCKS(S, V, U) EMU_ALL(_mm512, shuffle_##S, V, U, (V a, V b, int n), \

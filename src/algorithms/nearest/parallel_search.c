@@ -47,7 +47,8 @@ static size_t furnish(const st_part *part, char *memory, st_searcher *searcher) 
     st_best *best = st_take_space(memory, &used, own, sizeof *best);
     st_wide *best_rows = st_take_space(memory, &used, own * k, sizeof *best_rows);
     searcher->sorted = st_take_space(memory, &used, part->has_tree ? 2 * k : 0, sizeof(st_wide));
-    searcher->panels = st_take_space(memory, &used, part->chunk * search->cols, sizeof(float));
+    const size_t panel_bytes = part->bit_panel_bytes > 0 ? part->bit_panel_bytes : part->chunk * search->cols * sizeof(float);
+    searcher->panels = st_take_space(memory, &used, panel_bytes, 1);
     searcher->offsets = st_take_space(memory, &used, part->chunk, sizeof(float));
     searcher->numbers = st_take_space(memory, &used, part->chunk, sizeof(uint32_t));
     searcher->rows = st_take_space(memory, &used, part->chunk, sizeof(int64_t));
@@ -75,7 +76,10 @@ static void begin_group(st_searcher *searcher, size_t first, size_t count) {
 }
 
 static void settle_query(st_searcher *searcher, size_t query, st_searcher *with) {
-    st_settle_list(searcher, query, with);
+    if (searcher->part->search->request.metric == ST_NEAREST_HAMMING)
+        st_settle_bits(searcher, query);
+    else
+        st_settle_list(searcher, query, with);
     if (is_coded(searcher->part)) st_first_pass_settle(searcher, query, with);
 }
 
@@ -189,6 +193,7 @@ static void share_out(st_part *part) {
     const size_t width = search->filter->cols, rows = (size_t)(part->end - part->first);
     part->chunk = st_min(CHUNK_BYTES / sizeof(float) / cols, st_min(MAX_CHUNK_ROWS, rows)) / width * width;
     if (part->chunk == 0) part->chunk = width;
+    if (search->request.metric == ST_NEAREST_HAMMING) st_plan_bit_panels(part);
     /* A shortlist holds at least 2 k candidates, so pruning a full one to k frees at least half of it. */
     part->capacity = search->k + st_max(search->k, MIN_SPARE) + ST_FILTER_COLS;
     const size_t each = cols * sizeof(float) + part->capacity * sizeof(st_narrow);

@@ -133,6 +133,8 @@ typedef struct st_part {
     int has_few_rows;   /* few_rows.c searches the part */
     int has_tree;       /* tree_search.c does */
     int is_scattered;   /* see scan_order.h */
+    /* The size of a searcher's panels, if they hold packed bits; otherwise 0. */
+    size_t bit_panel_bytes;
 } st_part;
 
 /* The address of row `number` of a part. stride is that of the request, in bytes. */
@@ -392,10 +394,16 @@ void st_search_few(st_searcher *searcher, size_t rows);
 
 /* hamming.c ----------------------------------------------------------------------------------------------------------------- */
 
+/* Sets bit_panel_bytes and rounds the chunk up to whole panels, if a Hamming search may use them. */
+void st_plan_bit_panels(st_part *part);
+
 /* Compares ascending rows of the part with a query of the search by Hamming distance, and keeps the best. */
 void st_compare_bits(st_searcher *searcher, size_t query, const uint32_t *numbers, size_t count, st_best *best);
 
 /* The same for the chunk's rows and all queries of the group. */
 void st_search_bits(st_searcher *searcher, size_t rows);
+
+/* Moves the rows that st_search_bits has left in the shortlist of a searcher's query to its best. */
+void st_settle_bits(st_searcher *searcher, size_t query);
 
 #endif

@@ -161,7 +161,7 @@ void st_take_group(st_searcher *searcher, size_t first, size_t count) {
     searcher->relative = searcher->tree_scale = 0;
     for (size_t query = 0; query < count; query++)
         searcher->roles[query] = st_is_listed(search, st_query_number(searcher, query)) ? ST_LISTED : ST_SCANNED;
-    if (search->request.metric == ST_NEAREST_HAMMING) return; /* its shortlists stay empty */
+    if (search->request.metric == ST_NEAREST_HAMMING) return; /* st_settle_bits has emptied its shortlists */
     searcher->query_scale = st_scale_of_group(searcher);
     for (size_t tile = 0; tile < tiles; tile++) {
         const size_t top = st_part_begin(tile, tiles, count), end = st_part_begin(tile + 1, tiles, count);

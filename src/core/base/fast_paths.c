@@ -68,7 +68,7 @@ static const char switchable[] =
     "quantile/window quantile/copied quantile/buckets keys/dense keys/dense_pairs keys/skewed keys/buckets keys/stripes groups/sorted "
     "groups/ranges groups/heavy_group groups/frequent_singles groups/heaps groups/frequent_heaps groups/batched_ranks "
     "groups/batched_quantiles groups/gathered_rows groups/gathered_columns groups/shared_sort nearest/tree nearest/blocks "
-    "nearest/handover robust/weighted_search ";
+    "nearest/handover nearest/bit_panels robust/weighted_search ";
 
 /* Returns where a name stands in a list between one of the `marks` and a space, or NULL. */
 static const char *find_name(const char *list, const char *marks, const char *name, size_t length) {

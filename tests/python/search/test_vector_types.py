@@ -112,6 +112,31 @@ def test_an_index_of_bits(tmp_path):
     assert st.nearest(tensor[:3], tensor, 4, "hamming", leave_out=[0]).values.tolist() == wanted.values.tolist()
 
 
+@pytest.mark.parametrize("switch", ["+", "-"])
+def test_panels_of_bits_in_an_index_of_many_saves(tmp_path, monkeypatch, switch):
+    """Loading leaves the rows of small saves scattered over the file, if they are more than a megabyte together."""
+    random = np.random.default_rng(7)
+    database, queries = (random.integers(0, 256, (rows, 500), dtype="uint8") for rows in (2400, 6))
+    index = st.Index(database[:100], metric="hamming")
+    for first in range(100, len(database), 100):
+        index.save(tmp_path / "bits.index")
+        index.add(database[first:first + 100])
+    index.remove(1111)
+    index.save(tmp_path / "bits.index")
+    distances = distances_of(queries, database)
+    distances[:, 1111] = np.inf
+
+    def check(index):
+        assert_same(index.search(queries, 9), lowest(distances, 9))
+        assert_same(index.search(queries, 9, leave_out=np.arange(600)), lowest(np.where(np.arange(2400) < 600, np.inf, distances), 9))
+        assert_same(index.within(queries, 1950), (distances[distances <= 1950], (distances <= 1950).nonzero()[1]))
+
+    monkeypatch.setenv("ST_METHODS", f"{switch}nearest/bit_panels")
+    has_panels = switch == "+" and "avx" in st.explain(np.zeros(1000), 10, device="cpu").kernel
+    for searched in (index, st.Index.load(tmp_path / "bits.index")):
+        assert ("nearest/bit_panels" in st._engine.trace(lambda searched=searched: check(searched))["paths"]) == has_panels
+
+
 BITS = np.zeros((2, 4), "uint8")
 
 

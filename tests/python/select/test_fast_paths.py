@@ -195,6 +195,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "gpu_filter/held_row": lambda: st.topk(noise(2, 1000), 500, sorted=False, device="cuda:0"),
     "nearest/scattered": lambda: st.nearest(noise(10, 1), np.arange(5000.0)[:, None], 5),
     "nearest/tied": lambda: st.nearest(np.zeros(3), noise(100, 3), 5, "dot"),
+    "nearest/bit_panels": lambda: st.nearest(*[np.packbits(noise(1000, 256) > 0, axis=1)] * 2, 5, "hamming"),
     "nearest/tree": lambda: st.nearest(noise(10_000, 3), noise(10_000, 3), 5),
     "nearest/tree_trial": lambda: st.nearest(noise(10_000, 32), noise(10_000, 32), 5),
     "nearest/handover": lambda: st.nearest(*[np.vstack([noise(4800, 64), np.pad(noise(7200, 3), [(0, 0), (0, 61)])])] * 2, 5),
@@ -235,7 +236,7 @@ def paths_of(name: str) -> list[str]:
 def test_an_ordinary_call_takes_the_path(name: str) -> None:
     if name in NEED_SIMD and "portable" in st.explain(noise(1000), 10, device="cpu").kernel:
         pytest.skip("needs SIMD kernels")
-    if name in ("quantile/f16c", "random/avx2") and "avx" not in st.explain(noise(1000), 10, device="cpu").kernel:
+    if name in ("quantile/f16c", "random/avx2", "nearest/bit_panels") and "avx" not in st.explain(noise(1000), 10, device="cpu").kernel:
         pytest.skip("needs AVX2")
     if name.startswith("gpu_") and not EMULATOR.exists():
         pytest.skip(f"{EMULATOR} (the GPU emulator) is not built")

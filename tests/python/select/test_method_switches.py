@@ -97,6 +97,7 @@ def test_the_benchmark_and_the_source_use_every_switch(bench: ModuleType) -> Non
     listed = (ROOT / "src/core/base/fast_paths.c").read_text(encoding="utf-8").partition("switchable[] =")[2].partition(";")[0]
     switches = set(re.findall(r"\w+/\w+", listed))
     of_search = {"nearest/tree", "nearest/blocks", "nearest/handover"}  # see bench/search/trees.py and test_nearest_trees.c
+    of_search |= {"nearest/bit_panels"}  # see test_vector_types.py
     of_weights = {"robust/weighted_search"}  # see test_weighted_selection.py
     assert {name for family in bench.RIVALS.values() for rivals in family for name in rivals} | of_search | of_weights == switches
     texts = (path.read_text(encoding="utf-8") for path in (ROOT / "src").rglob("*.c"))
