@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Benchmarks st.nearest for few queries on float32, float16, int8 and packed bits, against the full scans of Faiss, USearch and SimSIMD.
+"""Benchmarks st.nearest on float32, float16, int8 and packed bits, against the full scans of Faiss, USearch and SimSIMD.
 
 Prints the median CPU time of each in milliseconds on one thread, from interleaved runs, and the speedup over the fastest peer. The k-th
 distance of every peer is first checked against ours. SimSIMD only computes distances, so st.topk selects for it.
@@ -29,6 +29,8 @@ from search.nearest import Search, blas_kernels, measure_with_faiss, numbers  # 
 import spiraltorch as st  # noqa: E402
 
 K = 10
+FEW_QUERIES = [1, 4, 16]
+BIT_QUERIES = [*FEW_QUERIES, 128]
 
 
 def make_vectors(random: Any, kind: str, rows: int, cols: int) -> Any:
@@ -74,8 +76,9 @@ def make_searches(kind: str, metric: Any, database: Any) -> dict[str, Search]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rows", type=int, default=200000)
-    parser.add_argument("--cols", type=int, default=384, help="elements, or bits")
-    parser.add_argument("--queries", type=numbers, default=[1, 4, 16])
+    parser.add_argument("--cols", type=int, default=384, help="elements of a vector of numbers")
+    parser.add_argument("--bits", type=numbers, default=[64, 256, 1024], help="the widths of packed bits, as multiples of 8")
+    parser.add_argument("--queries", type=numbers, help="default: 1,4,16, and for bits also 128")
     parser.add_argument("--types", type=lambda text: text.split(","), default=["float32", "float16", "int8", "bits"])
     parser.add_argument("--metric", choices=["l2", "dot"], default="dot", help="bits always use hamming")
     parser.add_argument("--seconds", type=float, default=1, help="after which no other round of a case begins")
@@ -83,19 +86,21 @@ def main() -> None:
     print_versions("faiss-cpu", "simsimd", "usearch", others=blas_kernels())
     table, speedups = [], {}
     random = np.random.default_rng(1)
-    for kind in options.types:
+    cases = [(kind, cols) for kind in options.types for cols in (options.bits if kind == "bits" else [options.cols])]
+    for kind, cols in cases:
         metric = "hamming" if kind == "bits" else options.metric
-        searches = make_searches(kind, metric, make_vectors(random, kind, options.rows, options.cols))
-        for count in options.queries:
-            queries = make_vectors(random, kind, count, options.cols)
-            expected = searches["SpiralTorch"](queries[:2])
-            for name, search in searches.items():
-                if not np.allclose(search(queries[:2]), expected, rtol=1e-2):
-                    sys.exit(f"{kind}: {name} finds other distances")
+        name = f"{cols:,} {kind}"
+        searches = make_searches(kind, metric, make_vectors(random, kind, options.rows, cols))
+        for count in options.queries or (BIT_QUERIES if kind == "bits" else FEW_QUERIES):
+            queries = make_vectors(random, kind, count, cols)
+            expected = searches["SpiralTorch"](queries)
+            for peer, search in searches.items():
+                if not np.allclose(search(queries), expected, rtol=0 if kind == "bits" else 1e-2):
+                    sys.exit(f"{name}: {peer} finds other distances")
             ours, *theirs = measure_with_faiss(searches, (queries,), 99, options.seconds, time.process_time).values()
-            speedups[f"{kind}, batch of {count}"] = speedup = min(theirs) / ours
-            table.append((kind, count, *(taken * 1e3 for taken in (ours, *theirs)), speedup))
-    print_table(["Type", "Queries", "SpiralTorch (ms)", "Faiss (ms)", "SimSIMD (ms)", "USearch (ms)", "Speedup"], table)
+            speedups[f"{name}, batch of {count}"] = speedup = min(theirs) / ours
+            table.append((name, count, *(taken * 1e3 for taken in (ours, *theirs)), speedup))
+    print_table(["Vector", "Queries", "SpiralTorch (ms)", "Faiss (ms)", "SimSIMD (ms)", "USearch (ms)", "Speedup"], table)
     print_summary(speedups)
 
 
