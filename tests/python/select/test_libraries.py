@@ -572,3 +572,20 @@ def test_errors_about_a_table_say_what_to_do_with_its_columns(library, maker):
     if library != "pandas":  # which makes floats of them itself
         with pytest.raises(ValueError, match="or pass one column at a time"):
             st.median(make({"a": [2**60 + 1, None, 2**60 + 3], "b": [1, 2, 3]}), dim=0, nan="omit")
+
+
+@pytest.mark.parametrize("buffer_type", [object, bytearray, bytes])
+def test_a_capsule_without_a_version_is_writable_unless_the_buffer_is_not(buffer_type):
+    exporter = Exporter(numpy.zeros(2), False)
+
+    class Theirs(buffer_type):
+        __dlpack__, __dlpack_device__ = exporter.__dlpack__, exporter.__dlpack_device__
+
+    if buffer_type is bytes:  # as JAX's arrays are
+        with pytest.raises(ValueError, match=r"out\[0\]: is read-only; omit out="):
+            st.topk(numpy.arange(4.0), 2, out=(Theirs(), numpy.zeros(2, "int64")))
+        assert exporter.array.tolist() == [0, 0] and exporter.freed == 1
+        assert st.topk(Theirs(), 1).values.tolist() == [0]
+    else:
+        st.topk(numpy.arange(4.0), 2, out=(Theirs(), numpy.zeros(2, "int64")))
+        assert exporter.array.tolist() == [3, 2]

@@ -125,18 +125,35 @@ static int fill(const st_py_state *state, const st_dl_tensor *tensor, uint64_t f
     for (int i = 0; i < tensor->dims && tensor->strides != NULL; i++) array->strides[i] = tensor->strides[i];
     array->data = tensor->data == NULL ? NULL : (char *)tensor->data + tensor->byte_offset;
     if (!writable || (flags & ST_DL_READ_ONLY) == 0) return 0;
-    PyErr_Format(PyExc_ValueError, "%s: is read-only", name);
+    PyErr_Format(PyExc_ValueError, "%s: is read-only; omit out= and use the returned arrays", name);
     return -1;
 }
 
-/* The array in a capsule, which the array then holds; the capsule is taken over. */
-static int take(const st_py_state *state, PyObject *capsule, const char *name, int writable, st_py_array *array) {
+/*
+ * A capsule without a version cannot say that its array is immutable, as JAX's are, and older libraries give such capsules for writable
+ * arrays too. The buffer protocol tells them apart, if the array has it.
+ */
+static int refuses_writable_buffer(PyObject *object) {
+    Py_buffer view;
+    if (!PyObject_CheckBuffer(object)) return 0;
+    if (PyObject_GetBuffer(object, &view, PyBUF_FULL) < 0) {
+        PyErr_Clear();
+        return 1;
+    }
+    const int is_read_only = view.readonly;
+    PyBuffer_Release(&view);
+    return is_read_only;
+}
+
+/* The array in an object's capsule, which the array then holds; the capsule is taken over. */
+static int take(const st_py_state *state, PyObject *object, PyObject *capsule, const char *name, int writable, st_py_array *array) {
     array->held = take_over(capsule, name);
     Py_DECREF(capsule);
     if (array->held == NULL) return -1;
     if (PyCapsule_GetName(array->held) != used_versioned_name) {
         const st_dl_managed *managed = PyCapsule_GetPointer(array->held, used_plain_name);
-        return fill(state, &managed->tensor, 0, name, writable, array);
+        const uint64_t flags = writable && refuses_writable_buffer(object) ? ST_DL_READ_ONLY : 0;
+        return fill(state, &managed->tensor, flags, name, writable, array);
     }
     const st_dl_versioned *managed = PyCapsule_GetPointer(array->held, used_versioned_name);
     if (managed->version.major != 1) return refuse_capsule(name, "returned an unsupported DLPack version; only 1 is supported");
@@ -194,7 +211,7 @@ int st_py_dlpack_import(const st_py_state *state, PyObject *object, const char *
     if (capsule == NULL && is_metals) return PyErr_Occurred() ? -1 : 0; /* an older MLX has its buffer */
     if (capsule == NULL) return !writable && has_another_view(state, type) ? 0 : -1;
     array->library = ST_PY_DLPACK;
-    return take(state, capsule, name, writable, array) < 0 ? -1 : 1;
+    return take(state, object, capsule, name, writable, array) < 0 ? -1 : 1;
 }
 
 /* ---- what lies on a GPU, for _gpu/views.py ---------------------------------------------------------------------------- */
