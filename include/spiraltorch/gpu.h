@@ -146,7 +146,8 @@ ST_API st_status st_gpu_copy_lengths(int32_t axes, const int64_t *shape, const s
 
 /*
  * Makes a fence, for st_fence_wait and st_fence_destroy, that is done when the work now on a stream of the device has ended. It does not
- * wait. Errors: ST_E_STATE (the stream is capturing a graph), ST_E_ARGUMENT, ST_E_DEVICE, ST_E_MEMORY. Thread-safe.
+ * wait. On HIP, the stream must outlive the uses of its fences, and must not be capturing a graph during st_fence_wait.
+ * Errors: ST_E_STATE (the stream is capturing a graph), ST_E_ARGUMENT, ST_E_DEVICE, ST_E_MEMORY. Thread-safe.
  */
 ST_API st_status st_gpu_record_fence(st_context *context, const char *device, void *stream, st_fence **fence);
 

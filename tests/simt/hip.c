@@ -25,16 +25,13 @@ static int kept(int error) {
     int hip arguments;                                                                                                                     \
     int hip arguments { return kept(cuda passed); }
 SAME(hipInit, cuInit, (unsigned flags), (flags))
-SAME(hipDriverGetVersion, cuDriverGetVersion, (int *version), (version))
 SAME(hipGetDeviceCount, cuDeviceGetCount, (int *count), (count))
 SAME(hipDeviceGet, cuDeviceGet, (int *device, int ordinal), (device, ordinal))
-SAME(hipDeviceGetUuid, cuDeviceGetUuid_v2, (unsigned char uuid[16], int device), (uuid, device))
 SAME(hipMalloc, cuMemAlloc_v2, (uint64_t * address, size_t bytes), (address, bytes))
 SAME(hipHostFree, cuMemFreeHost, (void *memory), (memory))
 SAME(hipMemcpyHtoDAsync, cuMemcpyHtoDAsync_v2, (uint64_t to, const void *from, size_t bytes, void *stream), (to, from, bytes, stream))
 SAME(hipMemcpyDtoHAsync, cuMemcpyDtoHAsync_v2, (void *to, uint64_t from, size_t bytes, void *stream), (to, from, bytes, stream))
 SAME(hipMemsetD32Async, cuMemsetD32Async, (uint64_t to, unsigned word, size_t words, void *stream), (to, word, words, stream))
-SAME(hipModuleUnload, cuModuleUnload, (void *module), (module))
 SAME(hipModuleGetFunction, cuModuleGetFunction, (void **function, void *module, const char *name), (function, module, name))
 SAME(hipModuleLaunchKernel, cuLaunchKernel,
      (void *function, unsigned grid_x, unsigned grid_y, unsigned grid_z, unsigned block_x, unsigned block_y, unsigned block_z,
@@ -50,8 +47,6 @@ SAME(hipEventCreateWithFlags, cuEventCreate, (void **event, unsigned flags), (ev
 SAME(hipEventDestroy, cuEventDestroy_v2, (void *event), (event))
 SAME(hipEventRecord, cuEventRecord, (void *event, void *stream), (event, stream))
 SAME(hipEventElapsedTime, cuEventElapsedTime, (float *milliseconds, void *start, void *end), (milliseconds, start, end))
-SAME(hipEventQuery, cuEventQuery, (void *event), (event))
-SAME(hipEventSynchronize, cuEventSynchronize, (void *event), (event))
 SAME(hiprtcCreateProgram, nvrtcCreateProgram,
      (void **program, const char *text, const char *name, int headers, const char *const *header_texts, const char *const *header_names),
      (program, text, name, headers, header_texts, header_names))
@@ -63,6 +58,11 @@ SAME(hiprtcGetCode, nvrtcGetCUBIN, (void *program, char *code), (program, code))
 SAME(hiprtcVersion, nvrtcVersion, (int *major, int *minor), (major, minor))
 
 int hipFree(uint64_t address);
+int hipModuleUnload(void *module);
+int hipEventQuery(void *event);
+int hipEventSynchronize(void *event);
+int hipDriverGetVersion(int *version);
+int hipDeviceGetUuid(unsigned char uuid[16], int device);
 int hipDrvPointerGetAttributes(unsigned count, int *attributes, void **values, uint64_t address);
 int hipMemcpyDtoDAsync(uint64_t to, uint64_t from, size_t bytes, void *stream);
 int hipDeviceGetAttribute(int *value, int attribute, int device);
@@ -83,6 +83,25 @@ int hipFree(uint64_t address) {
     return kept(error != 0 ? error : free_memory((const void *)(uintptr_t)address, false));
 }
 
+/* A launch holds its module, so those that are queued still run. */
+int hipModuleUnload(void *module) {
+    CALL(IN_CONTEXT);
+    const int error = finish_all();
+    unload_module(module);
+    return kept(error);
+}
+
+/* These two behave as in ROCm 6.4. */
+int hipEventQuery(void *event) {
+    const int error = read_stream_of_event(event);
+    return kept(error != 0 ? error : cuEventQuery(event));
+}
+
+int hipEventSynchronize(void *event) {
+    const int error = read_stream_of_event(event);
+    return kept(error != 0 ? error : cuEventSynchronize(event));
+}
+
 const char *hiprtcGetErrorString(int error) { return nvrtcGetErrorString(error); }
 
 /* ---- devices -------------------------------------------------------------------------------------------------------- */
@@ -90,6 +109,19 @@ const char *hiprtcGetErrorString(int error) { return nvrtcGetErrorString(error);
 const char *hipGetErrorString(int error) {
     const char *text;
     return cuGetErrorString(error, &text) == 0 ? text : "unknown error";
+}
+
+/* ST_SIMT_HIP_VERSION emulates an upgrade, which leaves hiprtcVersion as it is. */
+int hipDriverGetVersion(int *version) {
+    CALL(NOTHING);
+    const char *const setting = getenv("ST_SIMT_HIP_VERSION");
+    *version = setting != NULL ? (int)strtol(setting, NULL, 10) : 60443484;
+    return 0;
+}
+
+/* With ST_SIMT_PARTITIONS set, the devices share a UUID, as the partitions of an MI300 do on older kernels. */
+int hipDeviceGetUuid(unsigned char uuid[16], int device) {
+    return kept(cuDeviceGetUuid_v2(uuid, getenv("ST_SIMT_PARTITIONS") != NULL ? 0 : device));
 }
 
 int hipGetLastError(void) {

@@ -96,8 +96,7 @@ int cuModuleLoadData(void **module, const void *image) {
 }
 
 /* Nothing says that this waits for kernels that still run. */
-int cuModuleUnload(void *module) {
-    CALL(IN_CONTEXT);
+void unload_module(void *module) {
     struct module *unloaded = module;
     unloaded->is_gone = true;
     unloaded->next = gone;
@@ -109,6 +108,11 @@ int cuModuleUnload(void *module) {
         close_library(unloaded);
         free(unloaded);
     }
+}
+
+int cuModuleUnload(void *module) {
+    CALL(IN_CONTEXT);
+    unload_module(module);
     return 0;
 }
 

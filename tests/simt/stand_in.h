@@ -71,6 +71,8 @@ bool capture_forbids(void);
 /* Whether work is still to be done, or a graph may bring some. What is freed stays until then, so that its use is seen. */
 bool work_may_come(void);
 unsigned long streams_left(void);
+/* What HIP does before it queries or awaits an event: a fault if the event's stream is gone, and an error that spoils its capture. */
+int read_stream_of_event(void *event);
 
 /* ---- clock.c -------------------------------------------------------------------------------------------------------- */
 
@@ -92,6 +94,7 @@ void start_timing(void);
 
 /* Loads a kernel that shares no more than so many bytes. */
 int load_module(void **module, const void *image, size_t most_shared);
+void unload_module(void *module);
 unsigned long modules_left(void);
 unsigned long memory_left(void);
 /* Frees memory of the device, or pinned memory of the host; work that still comes to it is a fault. */

@@ -23,6 +23,7 @@ struct event {
     uint64_t number;       /* of the last work before it */
     bool is_awaited;       /* somebody asked for it, and it had not come */
     bool is_timed, has_time;
+    bool has_lost_stream;     /* it was destroyed */
     struct progress progress; /* of its stream when it came */
 };
 
@@ -168,7 +169,10 @@ int cuStreamDestroy_v2(void *stream) {
     if (stream_of(stream) == &default_stream) return ST_CUDA_INVALID_VALUE;
     const int error = finish_all();
     for (struct event *event = events; event != NULL; event = event->next)
-        if (event->stream == stream) event->stream = NULL;
+        if (event->stream == stream) {
+            event->stream = NULL;
+            event->has_lost_stream = true;
+        }
     struct stream **at = &streams;
     while (*at != NULL && *at != stream) at = &(*at)->next;
     if (*at == NULL) return ST_CUDA_INVALID_VALUE;
@@ -253,7 +257,7 @@ int cuEventRecord(void *event, void *stream) {
     here->has_time = here->is_timed && here->stream->graph == NULL; /* a captured event has none */
     if (here->has_time) submit(stream, &(struct stamp){{NULL, sizeof(struct stamp), run_stamp}, here, here->stream}.work);
     here->number = here->stream->submitted;
-    here->is_awaited = false;
+    here->is_awaited = here->has_lost_stream = false;
     return 0;
 }
 
@@ -276,6 +280,16 @@ int cuEventSynchronize(void *event) {
     if (asked->stream == NULL || asked->stream->done >= asked->number) return 0;
     waits++;
     return finish_until(asked->stream, asked->number);
+}
+
+int read_stream_of_event(void *event) {
+    enum { CAPTURED_EVENT = 907 };
+    CALL(IN_CONTEXT);
+    const struct event *const asked = event;
+    if (asked->has_lost_stream) return break_down("HIP reads the stream of an event, which was destroyed");
+    if (asked->stream == NULL || asked->stream->graph == NULL) return 0;
+    asked->stream->is_spoilt = true;
+    return CAPTURED_EVENT;
 }
 
 int cuEventElapsedTime(float *milliseconds, void *start, void *end) {

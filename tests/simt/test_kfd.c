@@ -17,6 +17,7 @@
 #include <cmocka.h>
 
 #include "base/memory.h"
+#include "simt/native/compile.h"
 #include "simt/native/kfd.h"
 #include "simt/native/simt_device.h"
 #include "simt/native/simt_library.h"
@@ -211,6 +212,70 @@ static void test_the_emulator_lists_its_own_gpus(void **state) {
     st_simt_device_close(found.devices[0]);
 }
 
+/* Opens the second of three emulated GPUs, as if Linux had listed it with the UUID of GPU `uuid_of`. */
+static st_simt_device *open_second_gpu(unsigned char uuid_of) {
+    const st_simt_settings settings = {.hip_library = ST_SIMT_LIBRARY, .kfd_nodes = folder};
+    st_simt_found found;
+    st_host host;
+    assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
+    setenv("ST_SIMT_DEVICES", "3", 1);
+    assert_int_equal(st_simt_find_hip(&host, &settings, &found), ST_OK);
+    st_simt_device *device = found.devices[1];
+    assert_int_equal(device->library->cuda.device_uuid(device->uuid, uuid_of), 0);
+    assert_int_equal(st_simt_device_open(device), ST_OK);
+    st_simt_device_close(found.devices[0]);
+    st_simt_device_close(found.devices[2]);
+    unsetenv("ST_SIMT_DEVICES");
+    return device;
+}
+
+static void test_partitions_with_one_uuid_keep_their_positions(void **state) {
+    (void)state;
+    for (unsigned char gpu = 0; gpu < 3; gpu++)
+        for (int is_partition = 1; is_partition >= 0; is_partition--) {
+            if (is_partition) setenv("ST_SIMT_PARTITIONS", "1", 1);
+            st_simt_device *device = open_second_gpu(gpu);
+            unsetenv("ST_SIMT_PARTITIONS");
+            assert_int_equal(device->ordinal, is_partition ? 1 : gpu);
+            st_simt_device_close(device);
+        }
+}
+
+/* Cached kernels and self-checks are stored under the key, and tuning tables and verdicts under the driver's name. */
+static void test_an_upgrade_changes_the_key_but_not_the_driver(void **state) {
+    (void)state;
+    char keys[2][ST_GPU_COMPILER_KEY_BYTES];
+    st_device_info infos[2];
+    for (int i = 0; i < 2; i++) {
+        setenv("ST_SIMT_HIP_VERSION", i == 0 ? "60443484" : "70253211", 1);
+        st_simt_device *device = open_second_gpu(1);
+        assert_int_equal(st_simt_compiler_key(device, keys[i]), ST_OK);
+        infos[i] = device->info;
+        st_simt_device_close(device);
+    }
+    unsetenv("ST_SIMT_HIP_VERSION");
+    assert_string_not_equal(keys[0], keys[1]);
+    assert_string_equal(infos[0].driver, infos[1].driver);
+}
+
+/* As in ROCm 7, the runtime has no compiler in it, and the loader does not search its directory. */
+static void test_the_compiler_is_found_beside_the_runtime(void **state) {
+    (void)state;
+    const st_simt_settings settings = {.hip_library = ST_RUNTIME_WITHOUT_COMPILER};
+    st_simt_library *library;
+    st_host host;
+    char path[1024];
+    snprintf(path, sizeof path, "%.*s/libhiprtc.so.7", (int)(strrchr(settings.hip_library, '/') - settings.hip_library),
+             settings.hip_library);
+    unlink(path);
+    assert_int_equal(symlink(ST_SIMT_LIBRARY, path), 0);
+    assert_int_equal(st_host_resolve(NULL, &host), ST_OK);
+    assert_int_equal(st_simt_library_open_hip(&host, &settings, &library), ST_OK);
+    assert_int_equal(library->compilers[0].major, 12); /* the emulator's */
+    st_simt_library_drop(library);
+    assert_int_equal(unlink(path), 0);
+}
+
 static void test_a_missing_driver_is_named(void **state) {
     (void)state;
     assert_int_equal(find_without_amdkfd(NULL), ST_E_DEVICE);
@@ -228,6 +293,9 @@ int main(int count, char **arguments) {
                                        cmocka_unit_test(test_the_newest_hip_is_found),
                                        cmocka_unit_test(test_under_wsl_the_loaded_hip_is_named_but_not_initialized),
                                        cmocka_unit_test(test_the_emulator_lists_its_own_gpus),
+                                       cmocka_unit_test(test_partitions_with_one_uuid_keep_their_positions),
+                                       cmocka_unit_test(test_an_upgrade_changes_the_key_but_not_the_driver),
+                                       cmocka_unit_test(test_the_compiler_is_found_beside_the_runtime),
                                        cmocka_unit_test(test_a_missing_driver_is_named)};
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

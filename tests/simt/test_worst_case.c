@@ -175,6 +175,36 @@ static void close_stream(const struct run *run) {
     assert_int_equal(unfreed, 0);
 }
 
+/* HIP faults if it is asked about an event whose stream is gone. The first call of each kind is set to fail, and must be the test's own. */
+static void test_a_run_on_hip_leaves_no_event(void **state) {
+    (void)state;
+    struct run run = open_run();
+    void *event;
+    fail_call("cuEventCreate");
+    launch(&run);
+    assert_int_not_equal(cuda.event_make(&event, 0), 0);
+    assert_int_equal(cuda.event_make(&event, 0), 0);
+    fail_call("cuEventRecord");
+    launch(&run);
+    assert_int_not_equal(cuda.event_record(event, run.stream), 0);
+    assert_int_equal(cuda.event_record(event, run.stream), 0);
+    check(&run);
+
+    assert_int_equal(cuda.stream_free(run.stream), 0);
+    drop_what_it_uses(&run);
+    st_memory_destroy(run.indices);
+    st_context_destroy(run.context);
+    assert_int_equal(cuda.stream_make(&run.stream, ST_CUDA_STREAM_NON_BLOCKING), 0); /* fails after a fault */
+
+    int (*query)(void *event);
+    find(&query, "hipEventQuery");
+    assert_int_not_equal(query(event), 0);
+    assert_int_not_equal(last_error(), 0);
+    fail_call("");
+    assert_int_equal(cuda.event_free(event), 0);
+    close_stream(&run);
+}
+
 static void test_a_run_keeps_what_it_uses(void **state) {
     (void)state;
     struct run run = open_run();
@@ -314,6 +344,7 @@ int main(void) {
                                        cmocka_unit_test_setup_teardown(test_errors_of_others_stay, begin_hip, end_hip),
                                        cmocka_unit_test_setup_teardown(test_a_block_of_one_warp, begin_hip, end_hip),
                                        cmocka_unit_test_setup_teardown(test_a_run_keeps_what_it_uses, begin_hip, end_hip),
+                                       cmocka_unit_test_setup_teardown(test_a_run_on_hip_leaves_no_event, begin_hip, end_hip),
                                        cmocka_unit_test(test_a_graph_outlives_the_context),
                                        cmocka_unit_test_setup_teardown(test_a_graph_outlives_the_context, begin_hip, end_hip)};
     return cmocka_run_group_tests(tests, find_more, NULL);

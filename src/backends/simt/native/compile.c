@@ -107,8 +107,11 @@ static st_status choose_target(const st_simt_device *device, struct target *targ
 
 /* Everything besides a kernel's text that decides its machine code. Cached kernels and passed self-checks are both stored under it. */
 static void write_compiler_key(const st_simt_device *device, const struct target *target, char key[ST_GPU_COMPILER_KEY_BYTES]) {
-    snprintf(key, ST_GPU_COMPILER_KEY_BYTES, "%s %s %snvrtc %d.%d%s", target->option, ST_SIMT_OPTION, target->lanes,
-             device->compiler->major, device->compiler->minor, device->library->version);
+    /* HIPRTC reports 9.0 in both ROCm 6.4 and 7.2, and the name of PyTorch's library has no full version. */
+    char hip[24] = "";
+    if (device->library->is_hip) snprintf(hip, sizeof hip, " hip %d", device->hip_version);
+    snprintf(key, ST_GPU_COMPILER_KEY_BYTES, "%s %s %snvrtc %d.%d%s%s", target->option, ST_SIMT_OPTION, target->lanes,
+             device->compiler->major, device->compiler->minor, device->library->version, hip);
 }
 
 st_status st_simt_compiler_key(const void *device, char key[ST_GPU_COMPILER_KEY_BYTES]) {

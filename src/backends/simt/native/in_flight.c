@@ -2,7 +2,10 @@
 /*
  * in_flight.c - tracks library work on callers' streams. Freeing memory or unloading a kernel does not always wait for such work, so an
  * event is recorded after it on each stream. A graph can be replayed at any time, so a CUDA user object reports its destruction instead.
- * ROCm 5.2 has neither user objects nor stream IDs.
+ * ROCm 5.2 has no user objects.
+ *
+ * HIP needs no such event: hipFree waits for all streams, and a launch holds its module. Nor could it use one: hipEventQuery and
+ * hipEventSynchronize read the event's stream even after the caller has destroyed it (ROCm/clr#157), and can invalidate its capture.
  */
 #include "simt/native/in_flight.h"
 
@@ -37,13 +40,13 @@ static st_simt_caller *find_caller(st_simt_device *device, unsigned long long st
 
 void st_simt_note_caller(st_simt_device *device, void *stream) {
     const st_cuda_table *call = &device->library->cuda;
-    unsigned long long id = (uintptr_t)stream;
+    unsigned long long id;
     int is_noted = 0;
-    if (device->library->is_hip || call->stream_id(stream, &id) == ST_CUDA_SUCCESS) {
+    if (device->library->is_hip) return;
+    if (call->stream_id(stream, &id) == ST_CUDA_SUCCESS) {
         pthread_mutex_lock(&device->using);
         st_simt_caller *caller = find_caller(device, id);
-        /* Where a handle stands for the id, the event may be behind another stream's work: the new record must come behind that, too. */
-        if (caller != NULL && (!device->library->is_hip || call->stream_await(stream, caller->event, 0) == ST_CUDA_SUCCESS)) {
+        if (caller != NULL) {
             caller->stream = id;
             is_noted = call->event_record(caller->event, stream) == ST_CUDA_SUCCESS;
         }
@@ -54,7 +57,7 @@ void st_simt_note_caller(st_simt_device *device, void *stream) {
 
 void st_simt_expect_caller(st_simt_device *device) {
     st_simt_visit visit;
-    if (atomic_load(&device->callers) != NULL || st_simt_enter(device, &visit) != ST_CUDA_SUCCESS) return;
+    if (device->library->is_hip || atomic_load(&device->callers) != NULL || st_simt_enter(device, &visit) != ST_CUDA_SUCCESS) return;
     pthread_mutex_lock(&device->using);
     find_caller(device, 0);
     pthread_mutex_unlock(&device->using);

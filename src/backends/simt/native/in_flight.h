@@ -7,6 +7,8 @@
 #include "simt/interop.h"
 #include "simt/native/simt_device.h"
 
+/* The next three do nothing on HIP. */
+
 /* Preallocates a tracking record, so the first stream needs no allocation. */
 void st_simt_expect_caller(st_simt_device *device);
 

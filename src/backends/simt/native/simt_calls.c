@@ -71,7 +71,7 @@ static st_status make_use(void *argument, int32_t use, uint64_t bytes, void **ha
     return st_simt_answer(device, error, "a buffer");
 }
 
-/* Frees a buffer. Kernels and copies in flight may still use it, so this first waits for them. */
+/* Frees a buffer. Kernels and copies in flight may still use it, so this first waits for them, or hipFree does. */
 static void free_use(void *argument, int32_t use, void *handle) {
     st_simt_device *device = argument;
     const st_cuda_table *call = &device->library->cuda;

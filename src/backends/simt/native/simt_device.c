@@ -138,19 +138,23 @@ st_status st_simt_device_new(const st_host *host, st_simt_library *library, st_s
     return ST_OK;
 }
 
-/* Finds the driver's ordinal for the device by matching its UUID. If no UUID matches, uses the device's position in our own list. */
+/*
+ * Finds the driver's ordinal for the device by matching its UUID. If no UUID matches, uses the device's position in our own list. That
+ * position is also tried first, because on older kernels all partitions of an MI300 have the same UUID.
+ */
 int st_simt_find_ordinal(const st_simt_device *device, int *ordinal) {
     const st_cuda_table *call = &device->library->cuda;
     unsigned char uuid[16];
     int count = 0, error = call->device_count(&count);
     *ordinal = device->number;
     for (int i = 0; i < count && error == ST_CUDA_SUCCESS; i++) {
+        const int position = (device->number + i) % count;
         int candidate;
-        error = call->device_get(&candidate, i);
+        error = call->device_get(&candidate, position);
         if (error != ST_CUDA_SUCCESS || call->device_uuid(uuid, candidate) != ST_CUDA_SUCCESS ||
             memcmp(uuid, device->uuid, sizeof uuid) != 0)
             continue;
-        *ordinal = i;
+        *ordinal = position;
         return ST_CUDA_SUCCESS;
     }
     return error == ST_CUDA_SUCCESS && *ordinal >= count ? ST_CUDA_NO_DEVICE : error;
@@ -216,6 +220,7 @@ static int start(st_simt_device *device) {
     if (error == ST_CUDA_SUCCESS) error = st_simt_find_ordinal(device, &device->ordinal);
     if (error == ST_CUDA_SUCCESS) error = call->device_get(&handle, device->ordinal);
     if (error == ST_CUDA_SUCCESS) error = read_limits(device, handle);
+    if (error == ST_CUDA_SUCCESS && device->library->is_hip) error = call->driver_version(&device->hip_version);
     /* HIP has no context, so any non-NULL value tells close_context that there is something to close. */
     device->context = device;
     if (error == ST_CUDA_SUCCESS && !device->library->is_hip) error = call->context_retain(&device->context, handle);

@@ -43,6 +43,7 @@ struct st_simt_device {
     void *context, *stream;
     int major, minor;       /* compute capability */
     char architecture[128]; /* HIP's, such as "gfx90a:sramecc+:xnack-" */
+    int hip_version;        /* of hipDriverGetVersion, such as 60443484; 0 on CUDA */
     st_gpu_opened opened;
     _Atomic int32_t knows_caller; /* the driver has recognized one of the caller's pointers */
 

@@ -50,7 +50,7 @@ static st_simt_kernel *evict(st_simt_device *device) {
     return kernel;
 }
 
-/* Unloads an evicted kernel. It may still be running, so this first waits for all streams. */
+/* Unloads an evicted kernel. It may still be running, so this first waits for all streams, except callers' on HIP. */
 static void unload_later(st_simt_device *device, st_simt_kernel *kernel) {
     st_simt_visit visit;
     if (kernel == NULL) return;

@@ -243,19 +243,37 @@ static void *open_newest_of(const char *const *names) {
     return handle;
 }
 
+/* Finds the file of a loaded HIP, with symbolic links resolved. Returns 0 if that fails. */
+static int find_hip_file(void *runtime, char path[PATH_MAX]) {
+    Dl_info library;
+    return dladdr(dlsym(runtime, "hipInit"), &library) != 0 && realpath(library.dli_fname, path) != NULL;
+}
+
 /* Reads HIP's version from the library's file name, such as libamdhip64.so.6.2.60204. Querying HIP for it would initialize HIP. */
 static void read_version(void *handle, char version[24]) {
     char path[PATH_MAX];
-    Dl_info library;
-    if (dladdr(dlsym(handle, "hipInit"), &library) == 0 || realpath(library.dli_fname, path) == NULL) return;
-    const char *found = strstr(path, ".so.");
+    const char *found = find_hip_file(handle, path) ? strstr(path, ".so.") : NULL;
     if (found != NULL) snprintf(version, 24, "%.20s", found + 4);
+}
+
+/* The compiler in the runtime's directory belongs to it, and the loader may not search there, as with a wheel. */
+static void *open_hiprtc(void *runtime) {
+    static const char *const names[] = {
+        "libhiprtc.so.8", "libhiprtc.so.7", "libhiprtc.so.6", "libhiprtc.so", "/opt/rocm/lib/libhiprtc.so", NULL};
+    char path[PATH_MAX];
+    void *handle = NULL;
+    if (find_hip_file(runtime, path)) {
+        char *const file = strrchr(path, '/') + 1;
+        for (const char *const *name = names; handle == NULL && **name != '/'; name++) {
+            snprintf(file, sizeof path - (size_t)(file - path), "%s", *name);
+            handle = open_library(path);
+        }
+    }
+    return handle != NULL ? handle : open_newest_of(names);
 }
 
 /* Loads HIP and its compiler, HIPRTC. Up to ROCm 6, libamdhip64 contains the compiler. Later versions need libhiprtc. */
 static st_status open_hip(const st_simt_settings *settings, st_simt_library *library) {
-    static const char *const compilers[] = {
-        "libhiprtc.so.8", "libhiprtc.so.7", "libhiprtc.so.6", "libhiprtc.so", "/opt/rocm/lib/libhiprtc.so", NULL};
     void *handle;
     library->name = "HIP";
     library->is_hip = 1;
@@ -269,7 +287,7 @@ static st_status open_hip(const st_simt_settings *settings, st_simt_library *lib
     find(handle, "hipEventElapsedTime", &library->event_elapsed);
     read_version(handle, library->version);
     library->is_emulator = dlsym(handle, "nvmlInit_v2") != NULL;
-    if (dlsym(handle, "hiprtcCreateProgram") == NULL) handle = open_newest_of(compilers);
+    if (dlsym(handle, "hiprtcCreateProgram") == NULL) handle = open_hiprtc(handle);
     if (handle == NULL)
         return st_fail(ST_E_DEVICE, "no libhiprtc.so, which compiles kernels: install AMD's ROCm (package hip-runtime-amd)");
     st_simt_compiler *compiler = library->compilers;
