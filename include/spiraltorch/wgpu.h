@@ -43,6 +43,7 @@ typedef struct st_wgpu_recording st_wgpu_recording;
  * Records a plan's commands into a caller's WGPUCommandEncoder, of the plan's device and outside any pass. None is submitted:
  * that is the caller's, once. *recording must live until the device is done with the commands. A failure spoils the encoder:
  * ST_E_ARGUMENT and others as st_execute_rank_on. An encoder is one thread's at a time.
+ * The library checks that the driver dropped no part of its own submissions, but not of the caller's.
  */
 ST_API st_status st_wgpu_record_rank(st_context *context, const st_plan *plan, const st_memory_buffers *buffers, void *encoder,
                                      st_wgpu_recording **recording);

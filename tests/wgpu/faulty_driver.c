@@ -138,6 +138,10 @@ void wgpuComputePassEncoderSetPipeline(WGPUComputePassEncoder pass, WGPUComputeP
 void wgpuComputePassEncoderDispatchWorkgroups(WGPUComputePassEncoder pass, uint32_t x, uint32_t y, uint32_t z) {
     REAL(wgpuComputePassEncoderDispatchWorkgroups);
     const char *label = pipelines[current].label, *kernel = getenv("ST_TEST_KERNEL"), *log_path = getenv("ST_TEST_LOG");
+    if (strcmp(label, "receipt") == 0) { /* these faults are those of one kernel; losing_driver.c drops whole passes */
+        real(pass, x, y, z);
+        return;
+    }
     FILE *log = log_path != NULL ? fopen(log_path, "a") : NULL;
     if (log != NULL) {
         fprintf(log, "%s\n", label);

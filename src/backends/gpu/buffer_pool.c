@@ -48,8 +48,7 @@ static void take_all_idle(st_gpu_pool *pool, st_gpu_buffer *lists[ST_GPU_USES]) 
     pthread_mutex_unlock(&pool->shelves);
 }
 
-/* Frees every idle buffer in the pool. */
-static void free_idle_buffers(st_gpu_pool *pool) {
+void st_gpu_pool_free_idle(st_gpu_pool *pool) {
     st_gpu_buffer *lists[ST_GPU_USES];
     take_all_idle(pool, lists);
     for (int use = 0; use < ST_GPU_USES; use++) dispose_all(pool, lists[use]);
@@ -58,7 +57,7 @@ static void free_idle_buffers(st_gpu_pool *pool) {
 void st_gpu_pool_close(st_gpu_pool *pool) {
     if (pthread_mutex_trylock(&pool->shelves) != 0) return;
     pthread_mutex_unlock(&pool->shelves);
-    free_idle_buffers(pool);
+    st_gpu_pool_free_idle(pool);
     pthread_mutex_destroy(&pool->shelves);
 }
 
@@ -86,7 +85,7 @@ static st_status reuse_or_allocate(st_gpu_pool *pool, int32_t use, uint64_t size
     made->use = use;
     st_status status = pool->maker->make(pool->device, use, size, &made->handle);
     if (status == ST_E_MEMORY) {
-        free_idle_buffers(pool);
+        st_gpu_pool_free_idle(pool);
         status = pool->maker->make(pool->device, use, size, &made->handle);
     }
     if (status == ST_OK)

@@ -43,6 +43,9 @@ void st_gpu_pool_give(st_gpu_pool *pool, st_gpu_buffer *buffer);
  */
 void st_gpu_pool_merge(st_gpu_pool *pool, st_gpu_pool *other);
 
+/* Frees every idle buffer in the pool. */
+void st_gpu_pool_free_idle(st_gpu_pool *pool);
+
 /* Frees a buffer without locking. For a forked child, where the lock may never be released. */
 void st_gpu_pool_dispose(st_gpu_pool *pool, st_gpu_buffer *buffer);
 

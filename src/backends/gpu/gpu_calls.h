@@ -107,7 +107,8 @@ typedef struct st_gpu_calls {
     /*
      * Command lists. record appends a program, each step of which sees earlier writes. *numbers receives the buffer of step parameters,
      * which must be returned to the pool. copy appends a copy of from->bytes; `what` prefixes its error message. submit consumes the
-     * commands even on failure; ticket may be NULL. drop discards unsubmitted commands.
+     * commands even on failure; ticket may be NULL. drop discards unsubmitted commands. If too many submissions are in flight, submit
+     * waits for the oldest.
      */
     st_status (*begin)(void *device, void **commands);
     st_status (*record)(void *device, const st_gpu_program *program, const st_gpu_bindings *bindings, void *commands,
@@ -118,7 +119,7 @@ typedef struct st_gpu_calls {
 
     /*
      * mark returns a ticket for all work submitted so far. wait blocks for up to the given seconds (0 polls), and sets *done to 0 on
-     * timeout. finish waits for up to the device's timeout, after which the device counts as lost.
+     * timeout. finish waits for up to the device's timeout, after which the device counts as lost. So does one that dropped work of ours.
      */
     st_status (*mark)(void *device, st_gpu_ticket *ticket);
     st_status (*wait)(void *device, st_gpu_ticket ticket, double seconds, int *done);
@@ -130,7 +131,8 @@ typedef struct st_gpu_calls {
 
     /*
      * open_timer fills a zeroed timer, which is closed even if that fails; ST_E_UNSUPPORTED means that the device has no clock. Once a
-     * timed run is submitted, call read_timer until it returns 1. It never waits. *ns is 0 if the driver gave no valid time.
+     * timed run is submitted, call read_timer until it returns 1. It does not wait for the run. *ns is 0 if the driver gave no valid
+     * time.
      */
     st_status (*open_timer)(void *device, st_gpu_timer *timer);
     int (*read_timer)(void *device, st_gpu_timer *timer, double *ns);

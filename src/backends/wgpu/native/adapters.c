@@ -143,6 +143,7 @@ static void describe(st_wgpu_device *device, const st_wgpu_settings *settings, c
     snprintf(info->driver, sizeof info->driver, "%s, %s %x:%x", driver[0] != '\0' ? driver : maker, interface_of(adapter->backendType),
              adapter->vendorID, adapter->deviceID);
     info->available = 1;
+    device->is_discrete = adapter->adapterType == WGPUAdapterType_DiscreteGPU;
     info->software = adapter->adapterType == WGPUAdapterType_CPU;
     info->caps = (st_device_caps){
         .struct_size = sizeof info->caps,

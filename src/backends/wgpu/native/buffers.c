@@ -67,16 +67,44 @@ void st_wgpu_buffer_give(st_wgpu_device *device, st_gpu_buffer *buffer) {
 
 /* ---- copies -------------------------------------------------------------------------------------------------------- */
 
-/* *full: PIECE bytes went up since st_wgpu_upload last waited. */
+static const uint64_t LARGE_UPLOAD = (uint64_t)1 << 20, SPARE_STAGING = (uint64_t)64 << 10;
+
+/* Under the lock of calls. Makes a buffer in the memory where wgpu stages uploads. Free it even on failure. */
+static st_status make_staging(st_wgpu_device *device, uint64_t bytes, WGPUBuffer *buffer) {
+    const WGPUBufferDescriptor descriptor = {.usage = WGPUBufferUsage_MapWrite | WGPUBufferUsage_CopySrc, .size = bytes};
+    st_wgpu_scope_begin(device);
+    *buffer = device->opened.call->DeviceCreateBuffer(device->opened.device, &descriptor);
+    return st_wgpu_scope_end(device, "upload");
+}
+
+/*
+ * wgpu loses the device if its staging buffer does not fit, but a failed buffer of ours is harmless. So a large upload is tried with one of
+ * ours first, under the same lock. A discrete GPU needs no trial, because it can stage in the host's memory.
+ * *full: PIECE bytes went up since st_wgpu_upload last waited.
+ */
 static st_status write_piece(st_wgpu_device *device, WGPUBuffer buffer, uint64_t offset, const void *memory, uint64_t bytes, int *full) {
-    const st_status status = st_wgpu_device_check(device);
+    WGPUBuffer spare = NULL, trial = NULL;
+    st_status status = st_wgpu_device_check(device);
     if (status != ST_OK) return status;
-    st_wgpu_scope_enter(device);
-    device->opened.call->QueueWriteBuffer(device->opened.queue, buffer, offset, memory, bytes);
-    device->uploaded += bytes;
-    *full = device->uploaded >= PIECE;
-    if (*full) device->uploaded = 0;
-    return st_wgpu_scope_leave(device, "upload");
+    pthread_mutex_lock(&device->calls);
+    if (bytes >= LARGE_UPLOAD && !device->is_discrete) {
+        /* The spare buffer keeps room for the small uploads of the next submission: its parameters and its serial number. */
+        status = make_staging(device, SPARE_STAGING, &spare);
+        if (status == ST_OK) status = make_staging(device, bytes, &trial);
+        st_wgpu_buffer_free(device, trial);
+    }
+    if (status == ST_OK) {
+        st_wgpu_scope_begin(device);
+        device->opened.call->QueueWriteBuffer(device->opened.queue, buffer, offset, memory, bytes);
+        device->has_uploads = 1;
+        device->uploaded += bytes;
+        *full = device->uploaded >= PIECE;
+        if (*full) device->uploaded = 0;
+        status = st_wgpu_scope_end(device, "upload");
+    }
+    st_wgpu_buffer_free(device, spare);
+    pthread_mutex_unlock(&device->calls);
+    return status;
 }
 
 /* An empty submission sends what went up on its way; the one before it is waited for, and with it what was held for it. */
@@ -88,13 +116,27 @@ static st_status send_uploads(st_wgpu_device *device) {
     return status == ST_OK ? st_wgpu_finish(device, atomic_exchange(&device->sent, ticket), "upload") : status;
 }
 
+/* Frees the pool's idle buffers, and the staging buffers of earlier uploads, which wgpu keeps until those have run. */
+static st_status reclaim_for_upload(st_wgpu_device *device) {
+    st_gpu_ticket ticket;
+    st_gpu_pool_free_idle(&device->pool);
+    pthread_mutex_lock(&device->calls);
+    const int has_uploads = device->has_uploads;
+    pthread_mutex_unlock(&device->calls);
+    st_status status = has_uploads ? send_uploads(device) : ST_OK;
+    if (status == ST_OK) status = st_wgpu_mark(device, &ticket);
+    return status == ST_OK ? st_wgpu_finish(device, ticket, "freeing memory") : status;
+}
+
 st_status st_wgpu_upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes) {
     const char *from = memory;
     st_status status = ST_OK;
     while (status == ST_OK && bytes > 0) {
         const uint64_t piece = bytes < PIECE ? bytes : PIECE;
-        int full;
+        int full = 0;
         status = write_piece(device, buffer, offset, from, piece, &full);
+        if (status == ST_E_MEMORY && (status = reclaim_for_upload(device)) == ST_OK)
+            status = write_piece(device, buffer, offset, from, piece, &full);
         if (status == ST_OK && full) status = send_uploads(device);
         offset += piece;
         from += piece;
@@ -139,33 +181,36 @@ st_status st_wgpu_download(void *device, void *buffer, uint64_t offset, void *me
 
 static const char UNANSWERED[] = "it does not map its memory";
 
-enum { MAP_ASKED = 0, MAP_THERE = 1, MAP_REFUSED = 2 };
-
 static void hear_map(WGPUMapAsyncStatus status, WGPUStringView message, void *self, void *owner) {
     (void)message;
     st_gpu_buffer *readback = self;
     st_wgpu_device *device = owner;
-    atomic_store_explicit(&readback->mapping, status == WGPUMapAsyncStatus_Success ? MAP_THERE : MAP_REFUSED, memory_order_release);
+    const uint64_t mapping = status == WGPUMapAsyncStatus_Success ? ST_WGPU_MAP_THERE : ST_WGPU_MAP_REFUSED;
+    atomic_store_explicit(&readback->mapping, mapping, memory_order_release);
     atomic_fetch_add(&device->answered, 1);
 }
 
-st_status st_wgpu_readback_ask(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes) {
+void st_wgpu_map_in_scope(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes) {
     const st_wgpu_table *call = device->opened.call;
-    const st_status status = st_wgpu_device_check(device);
-    if (status != ST_OK) return status;
-    atomic_store(&readback->mapping, MAP_ASKED);
-    st_wgpu_scope_enter(device);
+    atomic_store(&readback->mapping, ST_WGPU_MAP_ASKED);
     device->asked++;
     call->BufferMapAsync(readback->handle, WGPUMapMode_Read, 0, bytes,
                          (WGPUBufferMapCallbackInfo){.mode = WGPUCallbackMode_AllowSpontaneous,
                                                      .callback = hear_map,
                                                      .userdata1 = readback,
                                                      .userdata2 = device});
+}
+
+st_status st_wgpu_readback_ask(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes) {
+    const st_status status = st_wgpu_device_check(device);
+    if (status != ST_OK) return status;
+    st_wgpu_scope_enter(device);
+    st_wgpu_map_in_scope(device, readback, bytes);
     return st_wgpu_scope_leave(device, "reading back");
 }
 
 int st_wgpu_readback_is_ready(st_wgpu_device *device, st_gpu_buffer *readback) {
-    return st_wgpu_await(device, &readback->mapping, MAP_THERE, 0, 0) || st_wgpu_device_check(device) != ST_OK;
+    return st_wgpu_await(device, &readback->mapping, ST_WGPU_MAP_THERE, 0, 0) || st_wgpu_device_check(device) != ST_OK;
 }
 
 st_status st_wgpu_readback_map(void *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {
@@ -177,7 +222,7 @@ st_status st_wgpu_readback_map(void *device, st_gpu_buffer *readback, uint64_t b
 st_status st_wgpu_readback_get(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes, const void **memory) {
     const st_wgpu_table *call = device->opened.call;
     *memory = NULL;
-    if (!st_wgpu_await(device, &readback->mapping, MAP_THERE, device->timeout, 0))
+    if (!st_wgpu_await(device, &readback->mapping, ST_WGPU_MAP_THERE, device->timeout, 0))
         st_wgpu_device_lose(device, UNANSWERED, sizeof UNANSWERED);
     /* No device is destroyed while one of its mappings is read. */
     pthread_mutex_lock(&device->calls);

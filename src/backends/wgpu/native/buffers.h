@@ -28,7 +28,7 @@ void st_wgpu_buffer_give(st_wgpu_device *device, st_gpu_buffer *buffer);
 
 /*
  * Copies host memory into a buffer: what is submitted later sees it. Bounded in host memory: large copies go in pieces, and
- * these, like many small copies, wait for earlier ones.
+ * these, like many small copies, wait for earlier ones. ST_E_MEMORY if a piece cannot be staged even after emptying the pool.
  */
 st_status st_wgpu_upload(void *device, void *buffer, uint64_t offset, const void *memory, uint64_t bytes);
 

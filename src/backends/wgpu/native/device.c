@@ -92,26 +92,29 @@ static void hear_scope(WGPUPopErrorScopeStatus status, WGPUErrorType type, WGPUS
 static const WGPUErrorFilter filters[] = {WGPUErrorFilter_OutOfMemory, WGPUErrorFilter_Validation};
 enum { FILTERS = sizeof filters / sizeof filters[0] };
 
-/* Under the lock of calls. */
-static void open_scope(st_wgpu_device *device) {
+void st_wgpu_scope_begin(st_wgpu_device *device) {
     device->heard = WGPUErrorType_NoError;
     for (int i = 0; i < FILTERS; i++) device->opened.call->DevicePushErrorScope(device->opened.device, filters[i]);
 }
 
 void st_wgpu_scope_enter(st_wgpu_device *device) {
     pthread_mutex_lock(&device->calls);
-    open_scope(device);
+    st_wgpu_scope_begin(device);
+}
+
+int st_wgpu_scope_end_quietly(st_wgpu_device *device) {
+    const WGPUPopErrorScopeCallbackInfo hear = {
+        .mode = WGPUCallbackMode_AllowSpontaneous, .callback = hear_scope, .userdata1 = device};
+    for (int i = 0; i < FILTERS; i++) device->opened.call->DevicePopErrorScope(device->opened.device, hear);
+    if (device->heard == WGPUErrorType_NoError) return 1;
+    /* wgpu-native 29 calls every error one of validation; the text tells them apart. */
+    if (strstr(device->error, "evice is lost") != NULL) st_wgpu_device_lose(device, device->error, sizeof device->error);
+    return 0;
 }
 
 st_status st_wgpu_scope_end(st_wgpu_device *device, const char *what) {
-    const WGPUPopErrorScopeCallbackInfo hear = {
-        .mode = WGPUCallbackMode_AllowSpontaneous, .callback = hear_scope, .userdata1 = device};
     const char *const error = device->error;
-    for (int i = 0; i < FILTERS; i++) device->opened.call->DevicePopErrorScope(device->opened.device, hear);
-    if (device->heard == WGPUErrorType_NoError) return st_wgpu_device_check(device);
-    /* wgpu-native 29 calls every error one of validation; the text tells them apart. */
-    if (strstr(error, "evice is lost") != NULL) st_wgpu_device_lose(device, error, sizeof device->error);
-    if (atomic_load(&device->lost) != 0) return st_wgpu_device_check(device);
+    if (st_wgpu_scope_end_quietly(device) || atomic_load(&device->lost) != 0) return st_wgpu_device_check(device);
     if (device->heard == WGPUErrorType_OutOfMemory || strstr(error, "Not enough memory") != NULL)
         return st_fail(ST_E_MEMORY, "%s: device %s is out of memory: %s", what, device->info.id, error);
     return st_fail(ST_E_UNSUPPORTED, "%s: device %s rejected it: %s", what, device->info.id, error);
@@ -127,24 +130,30 @@ st_status st_wgpu_scope_leave(st_wgpu_device *device, const char *what) {
 
 /*
  * When the driver says that it has lost the device, wgpuDevicePoll ends the process; this one of wgpu-native's calls does not,
- * and tells nobody either. Another thread may hold the lock for as long as a kernel takes to compile: who waits looks again.
+ * and tells nobody either.
  */
+void st_wgpu_poll_locked(st_wgpu_device *device) {
+    device->opened.call->InstanceProcessEvents(device->opened.instance);
+    st_wgpu_receipts_compare(device);
+}
+
+/* Another thread may hold the lock for as long as a kernel takes to compile: who waits looks again. */
 static void poll_device(st_wgpu_device *device) {
     if (pthread_mutex_trylock(&device->calls) != 0) return;
-    device->opened.call->InstanceProcessEvents(device->opened.instance);
+    st_wgpu_poll_locked(device);
     pthread_mutex_unlock(&device->calls);
 }
 
 /* The next call that can fail says what the driver has lost: writing nothing is the cheapest. */
-void st_wgpu_ask_driver(st_wgpu_device *device) {
-    device->opened.call->InstanceProcessEvents(device->opened.instance);
+void st_wgpu_ask_validity(st_wgpu_device *device) {
     if (device->nothing[0] != NULL) device->opened.call->QueueWriteBuffer(device->opened.queue, device->nothing[0], 0, "", 0);
 }
 
 static void listen_for_loss(st_wgpu_device *device) {
     if (pthread_mutex_trylock(&device->calls) != 0) return;
-    open_scope(device);
-    st_wgpu_ask_driver(device);
+    st_wgpu_poll_locked(device);
+    st_wgpu_scope_begin(device);
+    st_wgpu_ask_validity(device);
     (void)st_wgpu_scope_leave(device, "a wait");
 }
 
@@ -256,6 +265,7 @@ static st_status furnish(st_wgpu_device *device) {
     opened->queue = opened->call->DeviceGetQueue(opened->device);
     note_limits(device);
     st_status status = st_wgpu_pipelines_open(device);
+    if (status == ST_OK) status = st_wgpu_receipts_open(device);
     if (status == ST_OK && device->subgroups) {
         status = st_wgpu_lanes_measure(device, &opened->limits.lanes);
         if (status == ST_E_UNSUPPORTED) status = ST_OK; /* a device that cannot say is one without subgroups */
@@ -331,6 +341,7 @@ void st_wgpu_device_close(st_wgpu_device *device) {
     st_wgpu_connection *connection = device->connection;
     const st_wgpu_table *call = &connection->library.call;
     if (st_wgpu_is_left_behind(connection)) {
+        st_wgpu_receipts_close(device);
         st_gpu_pool_close(&device->pool);
         st_release(&host, device, sizeof *device);
         st_wgpu_connection_drop(connection);
@@ -342,9 +353,13 @@ void st_wgpu_device_close(st_wgpu_device *device) {
          * that its driver has lost, and releasing one would end the process.
          */
         if (!says_farewell(device)) return;
+        poll_device(device); /* another thread's poll may have run the last callbacks, and compared no receipt of this device */
+        st_wgpu_receipts_close(device);
         st_wgpu_pipelines_close(device);
     }
     st_gpu_pool_close(&device->pool);
+    /* Releasing a device waits for it. A driver that dropped work may report the loss to that wait, which would end the process. */
+    if (device->receipts.was_wrong) return;
     if (device->opened.device != NULL) {
         if (device->opened.queue != NULL) call->QueueRelease(device->opened.queue);
         call->DeviceRelease(device->opened.device);

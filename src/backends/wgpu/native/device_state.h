@@ -9,6 +9,7 @@
 #include "gpu/buffer_pool.h"
 #include "wgpu/native/buffers.h"
 #include "wgpu/native/pipelines.h"
+#include "wgpu/native/receipts.h"
 #include "wgpu/native/record.h"
 
 /* The library and its instance, shared by the devices that were found together. */
@@ -38,6 +39,7 @@ struct st_wgpu_device {
     st_device_info info;
     WGPULimits wanted; /* what is asked of the adapter */
     int32_t subgroups; /* 1 where the device has them, and they are not refused */
+    int32_t is_discrete; /* 0 for a caller's device: wgpu-native does not tell its adapter */
     double timeout;
 
     pthread_mutex_t opening;
@@ -59,6 +61,9 @@ struct st_wgpu_device {
     pthread_cond_t unmapped;
     uint64_t uploaded;     /* bytes since the last submission of st_wgpu_upload's own, */
     _Atomic uint64_t sent; /* which has this ticket */
+    int32_t has_uploads;   /* that no submission of ours has carried yet; under calls */
+
+    st_wgpu_receipts receipts;
 
     st_gpu_pool pool;
 
@@ -92,14 +97,27 @@ st_status st_wgpu_pipelines_open(st_wgpu_device *device);
 void st_wgpu_pipelines_close(st_wgpu_device *device);
 extern const st_gpu_maker st_wgpu_maker;
 
-/* In a scope, which then knows whether the driver has lost the device. */
-void st_wgpu_ask_driver(st_wgpu_device *device);
+/* Runs the callbacks that are due, and compares the receipts. Under the lock of calls, outside a scope. */
+void st_wgpu_poll_locked(st_wgpu_device *device);
+
+/* In a scope, which then fails if a poll has found the device lost, or if it was destroyed. */
+void st_wgpu_ask_validity(st_wgpu_device *device);
+
+/* The states of a readback's `mapping`. */
+enum { ST_WGPU_MAP_ASKED = 0, ST_WGPU_MAP_THERE = 1, ST_WGPU_MAP_REFUSED = 2 };
+
+/* As st_wgpu_readback_ask, but in a scope. */
+void st_wgpu_map_in_scope(st_wgpu_device *device, st_gpu_buffer *readback, uint64_t bytes);
 
 /* Asks for a callback when all that is on the queue is done. Under the lock of calls. */
 st_gpu_ticket st_wgpu_mark_locked(st_wgpu_device *device);
 
-/* As st_wgpu_scope_leave, but keeps the lock of calls: what it says still holds for the next call. */
+/* As st_wgpu_scope_enter and st_wgpu_scope_leave, but the caller holds the lock of calls: the result still holds for its next call. */
+void st_wgpu_scope_begin(st_wgpu_device *device);
 st_status st_wgpu_scope_end(st_wgpu_device *device, const char *what);
+
+/* As st_wgpu_scope_end, but leaves the thread's message alone. Returns 1 if no call in the scope failed. */
+int st_wgpu_scope_end_quietly(st_wgpu_device *device);
 
 /*
  * Polls until *answer is at least `least`, or so many seconds are over: 1 where it is. Stops early when the device is lost,

@@ -31,6 +31,7 @@
     FUNCTION(BufferUnmap)                                                                                                    \
     FUNCTION(CommandBufferRelease)                                                                                           \
     FUNCTION(CommandEncoderBeginComputePass)                                                                                 \
+    FUNCTION(CommandEncoderClearBuffer)                                                                                      \
     FUNCTION(CommandEncoderCopyBufferToBuffer)                                                                               \
     FUNCTION(CommandEncoderFinish)                                                                                           \
     FUNCTION(CommandEncoderResolveQuerySet)                                                                                  \

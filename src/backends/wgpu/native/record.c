@@ -86,8 +86,7 @@ static st_status encode(st_wgpu_device *device, const st_gpu_program *program, c
         call->ComputePassEncoderDispatchWorkgroups(pass, step->groups[0], step->groups[1], 1);
     }
     if (group != NULL) call->BindGroupRelease(group);
-    call->ComputePassEncoderEnd(pass);
-    call->ComputePassEncoderRelease(pass);
+    st_wgpu_end_pass(device, encoder, pass);
     return st_wgpu_scope_leave(device, "recording");
 }
 

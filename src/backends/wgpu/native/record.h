@@ -2,7 +2,7 @@
 /*
  * record.h - programs into commands, commands into the queue, and waiting for them.
  *
- * An execution: st_wgpu_device_open, buffers, st_wgpu_encoder, st_wgpu_record (and copies, by opened->call inside a scope),
+ * An execution: st_wgpu_device_open, buffers, st_wgpu_encoder, st_wgpu_record (and st_wgpu_calls.copy),
  * st_wgpu_submit, st_wgpu_finish. From any thread, outside a scope; one encoder belongs to one thread at a time.
  */
 #ifndef ST_BACKENDS_WGPU_NATIVE_RECORD_H
@@ -27,7 +27,8 @@ st_status st_wgpu_record(st_wgpu_device *device, const st_gpu_program *program, 
 
 /*
  * Finishes an encoder and submits it; the encoder is gone in any case. *ticket may be NULL. Submissions of one device run
- * in order. ST_E_UNSUPPORTED: what was recorded is refused; the message begins with what.
+ * in order. With ST_WGPU_RECEIPTS of them in flight, it waits for the oldest. ST_E_UNSUPPORTED: what was recorded is refused; the
+ * message begins with what.
  */
 st_status st_wgpu_submit(st_wgpu_device *device, WGPUCommandEncoder encoder, const char *what, st_gpu_ticket *ticket);
 
@@ -38,7 +39,7 @@ st_status st_wgpu_mark(st_wgpu_device *device, st_gpu_ticket *ticket);
 
 /*
  * Waits up to `seconds` (0: only looks). *done is 1 where the submission is done, 0 where the time is over first, with ST_OK.
- * Sleeps rather than spins, but for the first microseconds.
+ * ST_E_DEVICE if the driver dropped a part of it, or of an earlier one of ours. Sleeps rather than spins, but for the first microseconds.
  */
 st_status st_wgpu_wait(st_wgpu_device *device, st_gpu_ticket ticket, double seconds, int *done);
 

@@ -11,7 +11,9 @@ st_status st_wgpu_encoder(st_wgpu_device *device, WGPUCommandEncoder *encoder) {
     if (status != ST_OK) return status;
     st_wgpu_scope_enter(device);
     *encoder = device->opened.call->DeviceCreateCommandEncoder(device->opened.device, NULL);
-    status = st_wgpu_scope_leave(device, "an encoder");
+    status = st_wgpu_scope_end(device, "an encoder");
+    if (status == ST_OK) status = st_wgpu_receipts_track(device, *encoder);
+    pthread_mutex_unlock(&device->calls);
     if (status == ST_OK) return ST_OK;
     st_wgpu_encoder_drop(device, *encoder);
     *encoder = NULL;
@@ -19,7 +21,11 @@ st_status st_wgpu_encoder(st_wgpu_device *device, WGPUCommandEncoder *encoder) {
 }
 
 void st_wgpu_encoder_drop(st_wgpu_device *device, WGPUCommandEncoder encoder) {
-    if (encoder != NULL) device->opened.call->CommandEncoderRelease(encoder);
+    if (encoder == NULL) return;
+    pthread_mutex_lock(&device->calls);
+    st_wgpu_receipts_forget(device, encoder);
+    pthread_mutex_unlock(&device->calls);
+    device->opened.call->CommandEncoderRelease(encoder);
 }
 
 /* The tickets of a device are numbers that rise, and so does what is done. */
@@ -44,28 +50,46 @@ st_gpu_ticket st_wgpu_mark_locked(st_wgpu_device *device) {
     return ticket;
 }
 
+/* On ST_OK, the lock of calls is held, the device has just been polled, and a receipt's slot is free. */
+static st_status lock_for_submission(st_wgpu_device *device, const char *what) {
+    st_status status = st_wgpu_device_check(device);
+    while (status == ST_OK) {
+        pthread_mutex_lock(&device->calls);
+        st_wgpu_poll_locked(device);
+        const st_gpu_ticket blocking = st_wgpu_receipts_blocking_ticket(device);
+        if (blocking == 0) return ST_OK;
+        pthread_mutex_unlock(&device->calls);
+        status = st_wgpu_finish(device, blocking, what);
+    }
+    return status;
+}
+
 /*
  * wgpu-native ends the process when commands are submitted that it refuses, or whose device is lost. So they are finished in a
- * scope first, which says both, and submitted only if all is well; nothing else of ours can come in between. The driver says
- * what it has lost when it is asked, which submitting does as well: it is asked before.
+ * scope first, which says both, and submitted only if all is well; nothing else of ours can come in between. The poll before that finds
+ * what the driver has lost or dropped so far. If only the submission finds it, the process still ends (gfx-rs/wgpu-native#588).
  */
 st_status st_wgpu_submit(st_wgpu_device *device, WGPUCommandEncoder encoder, const char *what, st_gpu_ticket *ticket) {
     const st_wgpu_table *call = device->opened.call;
     if (ticket != NULL) *ticket = 0;
-    st_status status = st_wgpu_device_check(device);
+    st_status status = lock_for_submission(device, what);
     if (status != ST_OK) {
         st_wgpu_encoder_drop(device, encoder);
         return status;
     }
-    st_wgpu_scope_enter(device);
-    st_wgpu_ask_driver(device);
+    st_wgpu_scope_begin(device);
+    st_wgpu_receipts_request(device, encoder);
     WGPUCommandBuffer commands = call->CommandEncoderFinish(encoder, NULL);
     status = st_wgpu_scope_end(device, what);
     if (status == ST_OK) {
         call->QueueSubmit(device->opened.queue, 1, &commands);
-        const st_gpu_ticket made = st_wgpu_mark_locked(device);
+        device->has_uploads = 0;
+        st_wgpu_scope_begin(device);
+        const st_gpu_ticket made = st_wgpu_receipts_expect(device, encoder);
+        st_wgpu_scope_end_quietly(device); /* a refused mapping fails the next wait */
         if (ticket != NULL) *ticket = made;
     }
+    st_wgpu_receipts_forget(device, encoder);
     pthread_mutex_unlock(&device->calls);
     call->CommandEncoderRelease(encoder);
     if (commands != NULL) call->CommandBufferRelease(commands);
@@ -82,7 +106,7 @@ st_status st_wgpu_mark(st_wgpu_device *device, st_gpu_ticket *ticket) {
 }
 
 st_status st_wgpu_wait(st_wgpu_device *device, st_gpu_ticket ticket, double seconds, int *done) {
-    *done = st_wgpu_await(device, &device->completed, ticket, seconds, 0);
+    *done = st_wgpu_await(device, &device->receipts.verified, ticket, seconds, 0);
     return st_wgpu_device_check(device);
 }
 

@@ -30,12 +30,19 @@ st_status st_wgpu_open_timer(void *argument, st_gpu_timer *timer) {
 }
 
 WGPUComputePassEncoder st_wgpu_begin_pass(st_wgpu_device *device, WGPUCommandEncoder encoder, st_gpu_timer *timer) {
+    st_wgpu_receipts_count_copies(device, encoder);
     if (timer == NULL) return device->opened.call->CommandEncoderBeginComputePass(encoder, NULL);
     const WGPUPassTimestampWrites writes = {.querySet = timer->handles[QUERIES],
                                             .beginningOfPassWriteIndex = timer->is_started ? WGPU_QUERY_SET_INDEX_UNDEFINED : 0,
                                             .endOfPassWriteIndex = 1};
     timer->is_started = 1;
     return device->opened.call->CommandEncoderBeginComputePass(encoder, &(WGPUComputePassDescriptor){.timestampWrites = &writes});
+}
+
+void st_wgpu_end_pass(st_wgpu_device *device, WGPUCommandEncoder encoder, WGPUComputePassEncoder pass) {
+    st_wgpu_receipts_count_pass(device, encoder, pass);
+    device->opened.call->ComputePassEncoderEnd(pass);
+    device->opened.call->ComputePassEncoderRelease(pass);
 }
 
 static st_status resolve(st_wgpu_device *device, st_gpu_timer *timer) {

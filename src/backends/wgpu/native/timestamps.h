@@ -12,4 +12,7 @@ void st_wgpu_close_timer(void *device, st_gpu_timer *timer);
 /* Begins a compute pass, which the timer includes unless it is NULL. Requires a scope. */
 WGPUComputePassEncoder st_wgpu_begin_pass(st_wgpu_device *device, WGPUCommandEncoder encoder, st_gpu_timer *timer);
 
+/* Ends and releases such a pass, which then counts toward the receipt of an encoder of ours. Requires a scope. */
+void st_wgpu_end_pass(st_wgpu_device *device, WGPUCommandEncoder encoder, WGPUComputePassEncoder pass);
+
 #endif

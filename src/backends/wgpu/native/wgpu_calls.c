@@ -48,6 +48,7 @@ static st_status copy(void *argument, void *commands, const char *what, const st
     st_wgpu_device *device = argument;
     st_wgpu_scope_enter(device);
     device->opened.call->CommandEncoderCopyBufferToBuffer(commands, from->buffer, from->offset, to, offset, from->bytes);
+    st_wgpu_receipts_note_copy(device, commands);
     return st_wgpu_scope_leave(device, what);
 }
 

@@ -4,6 +4,7 @@
 
 #include "gpu/launcher.h"
 #include "wgpu/native/device_state.h"
+#include "wgpu/native/timestamps.h"
 
 enum { PIPELINE, BINDINGS }; /* the handles of a kernel */
 
@@ -80,7 +81,7 @@ static st_status record(void *argument, st_launch_batch *batch, void *commands, 
     if (status != ST_OK) return status;
 
     st_wgpu_scope_enter(device);
-    WGPUComputePassEncoder pass = call->CommandEncoderBeginComputePass(commands, NULL);
+    WGPUComputePassEncoder pass = st_wgpu_begin_pass(device, commands, NULL);
     for (uint32_t i = 0; i < batch->count; i++) {
         const st_launch *launch = &batch->launches[i];
         WGPUBindGroup group = launch->bindings;
@@ -91,8 +92,7 @@ static st_status record(void *argument, st_launch_batch *batch, void *commands, 
         call->ComputePassEncoderDispatchWorkgroups(pass, launch->groups[0], launch->groups[1], 1);
         if (launch->bindings == NULL) call->BindGroupRelease(group);
     }
-    call->ComputePassEncoderEnd(pass);
-    call->ComputePassEncoderRelease(pass);
+    st_wgpu_end_pass(device, commands, pass);
     return st_wgpu_scope_leave(device, "recording");
 }
 

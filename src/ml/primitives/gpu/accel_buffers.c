@@ -174,6 +174,15 @@ st_status st_accel_trim(st_accelerator *device) {
 
 /* ---- copies ---- */
 
+/* A driver may stage an upload in the device's memory, so it can run out as an allocation does. */
+static st_status upload_bytes(st_accelerator *device, void *handle, uint64_t offset, const void *memory, uint64_t bytes) {
+    st_status status = device->calls->upload(device->driver, handle, offset, memory, bytes);
+    if (status == ST_E_MEMORY && (status = reclaim(device)) == ST_OK)
+        status = device->calls->upload(device->driver, handle, offset, memory, bytes);
+    device->counts.uploaded += bytes;
+    return status;
+}
+
 static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtype dtype, int64_t offset, int64_t count, const char *host) {
     const int64_t size = st_accel_size(dtype);
     const int is_whole = offset == 0 && (uint64_t)(count * size) >= buffer->array_bytes;
@@ -184,16 +193,14 @@ static st_status upload(st_accelerator *device, st_accel_buffer *buffer, st_dtyp
     if (status == ST_OK && count * size % WORD != 0) {
         uint16_t last[2] = {0};
         memcpy(last, host + --count * size, sizeof last[0]);
-        status = device->calls->upload(device->driver, buffer->handle, (uint64_t)((offset + count) * size), last, sizeof last);
-        device->counts.uploaded += sizeof last;
+        status = upload_bytes(device, buffer->handle, (uint64_t)((offset + count) * size), last, sizeof last);
     }
     for (int64_t done = 0, some; done < count && status == ST_OK; done += some) {
         const void *from = host + done * st_tensor_dtype_size(dtype);
         some = staging != NULL ? st_least(count - done, PIECE) : count;
         if (staging != NULL) device->convert(device->isa, some, dtype, from, st_accel_stored_as(dtype), staging);
-        status = device->calls->upload(device->driver, buffer->handle, (uint64_t)((offset + done) * size), staging != NULL ? staging : from,
-                                       (uint64_t)(some * size));
-        device->counts.uploaded += (uint64_t)(some * size);
+        status = upload_bytes(device, buffer->handle, (uint64_t)((offset + done) * size), staging != NULL ? staging : from,
+                              (uint64_t)(some * size));
     }
     st_release(&device->host, staging, staging_bytes);
     /* Uploaded elements depend on no kernel, but those that remain of an earlier result keep its faults. */
