@@ -3,10 +3,12 @@
 #include "simt/driver.h"
 
 /* A function that HIP lacks has an empty name, which leaves only the declaration of a struct. */
+/* NOLINTBEGIN(bugprone-macro-parentheses) */
 #define SYMBOL(name, tag)                                                                                                                  \
     struct tag {                                                                                                                           \
         char unused;                                                                                                                       \
     } name;
+/* NOLINTEND(bugprone-macro-parentheses) */
 #define SHARED(result, member, symbol, hip, arguments) SYMBOL(hip, shared_##member)
 #define HIP_ONLY(result, member, symbol, hip, arguments) SYMBOL(hip, hip_only_##member)
 
