@@ -66,13 +66,13 @@ def test_a_full_gpu_keeps_its_tensors(tmp_path):
         weights, batch = st.tensor([1.0, 2.0, 3.0], device="wgpu:0"), st.ones(2 << 20)
         assert (weights + 1).tolist() == [2, 3, 4]
         driver.max_bytes, batches = driver.bytes, []
-        try:
-            while True:
-                batches.append(batch.to("wgpu:0"))
-        except MemoryError:
-            assert len(batches) > 2 and (weights + 1).tolist() == [2, 3, 4]
-        del batches[1:]  # they are cached now, and the upload needs their memory
-        batches[0].copy_(batch * 2)
-        print(batches[0][-1].item(), (weights + 1).tolist())
+        for make in (lambda: batch.to("wgpu:0"), lambda: st.empty(2 << 20, device="wgpu:0")):  # the second needs no staging
+            try:
+                while True:
+                    batches.append(make())
+            except MemoryError:
+                assert len(batches) > 2 and (weights + 1).tolist() == [2, 3, 4]
+        batches.clear()  # they are cached now: the next tensor reuses one, and its upload needs the memory of another
+        print((batch * 2).to("wgpu:0")[-1].item(), (weights + 1).tolist())
     """
     assert python(tmp_path, textwrap.dedent(code)) == "2.0 [2.0, 3.0, 4.0]"
