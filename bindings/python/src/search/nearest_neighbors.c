@@ -7,12 +7,12 @@
 #include "arrays/adapter.h"
 #include "arrays/index_filter.h"
 #include "arrays/numpy_arrays.h"
+#include "arrays/order_marks.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/failing.h"
 #include "search/vector_dtypes.h"
-#include "select/merge.h"
 
 /* The arguments of one search. `queries` may be a single 1-D vector, and the result then has no query axis. */
 typedef struct search {

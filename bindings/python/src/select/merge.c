@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "arrays/adapter.h"
+#include "arrays/order_marks.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
@@ -45,41 +46,10 @@ typedef struct merging {
 static const char needs_largest[] = "largest: is required, because a part has the smallest values, as those of nearest and bottomk do; "
                                     "pass largest=False for the smallest, or largest=True";
 
-/* ---- the marks of results ------------------------------------------------------------------------------------------------ */
-
-PyObject *st_py_mark_order(const st_py_state *state, PyObject *result, int is_descending, PyObject *nan) {
-    if (result == NULL || (PyObject *)Py_TYPE(result) != state->topk) return result;
-    PyObject *mark = ST_PY_INTERNED(state, _ascends);
-    if (is_descending) {
-        if (nan == NULL || nan == Py_None) return result;
-        const char *word = st_py_word_text(nan);
-        if (strcmp(word, "last") != 0 && strcmp(word, "least") != 0) return result;
-        mark = ST_PY_INTERNED(state, _has_nan_last);
-    }
-    if (PyObject_SetAttr(result, mark, Py_True) < 0) Py_CLEAR(result);
-    return result;
-}
-
-PyObject *st_py_mark_order_of_result(PyObject *module, PyObject *arguments) {
-    PyObject *result, *nan;
-    int is_descending;
-    if (!PyArg_ParseTuple(arguments, "OpO:mark_order", &result, &is_descending, &nan)) return NULL;
-    return st_py_mark_order(st_py_state_of(module), Py_NewRef(result), is_descending, nan);
-}
-
-static int has_mark(PyObject *pair, PyObject *mark) {
-    if (PyTuple_CheckExact(pair) || !PyTuple_Check(pair)) return 0;
-    PyObject *value = PyObject_GetAttr(pair, mark);
-    const int is_set = value == Py_True;
-    if (value == NULL) PyErr_Clear();
-    Py_XDECREF(value);
-    return is_set;
-}
-
 /* Raises ValueError and returns -1 if one of the pairs is marked as ascending. */
 static int refuse_ascending(const st_py_state *state, PyObject *pairs) {
     for (Py_ssize_t i = 0; i < PyList_Size(pairs); i++) {
-        if (!has_mark(PyList_GetItem(pairs, i), ST_PY_INTERNED(state, _ascends))) continue;
+        if (!st_py_has_order_mark(PyList_GetItem(pairs, i), ST_PY_INTERNED(state, _ascends))) continue;
         PyErr_SetString(PyExc_ValueError, needs_largest);
         return -1;
     }
@@ -120,7 +90,7 @@ static int read_pair(st_py_state *state, merging *made, int32_t number, PyObject
         PyErr_Format(PyExc_TypeError, "parts: item %d (%R) is not a (values, indices) pair", number, Py_TYPE(pair));
         return -1;
     }
-    to->has_nan_last = made->lacks_nan && has_mark(pair, ST_PY_INTERNED(state, _has_nan_last));
+    to->has_nan_last = made->lacks_nan && st_py_has_order_mark(pair, ST_PY_INTERNED(state, _has_nan_last));
     for (int which = VALUES; which < PAIR; which++) {
         char name[32];
         snprintf(name, sizeof name, "parts[%d][%d]", number, which);

@@ -2,11 +2,11 @@
 /* streaming.c - stream_topk: the chunks of an iterable as one row, in memory for k elements. */
 #include <stdlib.h>
 
+#include "arrays/order_marks.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/failing.h"
 #include "select/banding.h"
-#include "select/merge.h"
 #include "select/omission.h"
 
 typedef struct streaming {

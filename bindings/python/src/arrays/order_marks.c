@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* order_marks.c - sets and reads the attributes by which a result remembers its order. */
+#include "arrays/order_marks.h"
+
+#include <string.h>
+
+#include "common/arguments.h"
+
+PyObject *st_py_mark_order(const st_py_state *state, PyObject *result, int is_descending, PyObject *nan) {
+    if (result == NULL || (PyObject *)Py_TYPE(result) != state->topk) return result;
+    PyObject *mark = ST_PY_INTERNED(state, _ascends);
+    if (is_descending) {
+        if (nan == NULL || nan == Py_None) return result;
+        const char *word = st_py_word_text(nan);
+        if (strcmp(word, "last") != 0 && strcmp(word, "least") != 0) return result;
+        mark = ST_PY_INTERNED(state, _has_nan_last);
+    }
+    if (PyObject_SetAttr(result, mark, Py_True) < 0) Py_CLEAR(result);
+    return result;
+}
+
+PyObject *st_py_mark_order_of_result(PyObject *module, PyObject *arguments) {
+    PyObject *result, *nan;
+    int is_descending;
+    if (!PyArg_ParseTuple(arguments, "OpO:mark_order", &result, &is_descending, &nan)) return NULL;
+    return st_py_mark_order(st_py_state_of(module), Py_NewRef(result), is_descending, nan);
+}
+
+int st_py_has_order_mark(PyObject *pair, PyObject *mark) {
+    if (PyTuple_CheckExact(pair) || !PyTuple_Check(pair)) return 0;
+    PyObject *value = PyObject_GetAttr(pair, mark);
+    const int is_set = value == Py_True;
+    if (value == NULL) PyErr_Clear();
+    Py_XDECREF(value);
+    return is_set;
+}

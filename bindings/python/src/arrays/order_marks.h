@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: AGPL-3.0-or-later */
+/* order_marks.h - lets a TopK remember another order than merge's default, which one element, or only NaN, does not show. */
+#ifndef ST_PY_ORDER_MARKS_H
+#define ST_PY_ORDER_MARKS_H
+
+#include "common/binding.h"
+
+/* nan is the argument of the selection, and may be NULL. Takes over and returns `result`, which may be NULL or any other object. */
+PyObject *st_py_mark_order(const st_py_state *state, PyObject *result, int is_descending, PyObject *nan);
+
+/* mark_order(result, largest, nan) is st_py_mark_order, for Python. */
+PyObject *st_py_mark_order_of_result(PyObject *module, PyObject *arguments);
+
+/* Whether the object has the mark `_ascends` or `_has_nan_last`, given as an interned string. Sets no exception. */
+int st_py_has_order_mark(PyObject *pair, PyObject *mark);
+
+#endif
