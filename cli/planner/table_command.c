@@ -178,7 +178,7 @@ int st_cli_table(int argc, char **argv) {
          &want.merges, 0, 0, NULL, NULL},
         {"out", 'o', ST_OPTION_TEXT, "OUT", "write the table to a file; - is standard output, without the report", &want.out, 0, 0, NULL,
          NULL},
-        {"install", 0, ST_OPTION_FLAG, NULL, "add the entries to the installed table; they win where they overlap", &want.install,
+        {"install", 0, ST_OPTION_FLAG, NULL, "add the entries to the installed table, which keeps its others", &want.install,
          0, 0, NULL, NULL},
         {"replace", 0, ST_OPTION_FLAG, NULL, "with --install: discard the installed table and its measurements", &want.replaces,
          0, 0, NULL, NULL},
@@ -197,6 +197,8 @@ int st_cli_table(int argc, char **argv) {
                  "or - for standard input.\n\n"
                  "Every plan consults the installed table. An entry applies in full if it matches this device, its driver\n"
                  "and the current kernels, or was installed with --trust. Other entries are hints with little weight.\n"
+                 "Of several entries that apply in full, the one with the nearest number of rows wins, even if it was\n"
+                 "installed earlier; newly installed entries win ties. To use only FILE's entries, add --replace.\n"
                  "spiraltorch plan --explain shows which entry applied.\n",
         .notes = "The installed table is tuner.json in $SPIRALTORCH_HOME, or in ~/.spiraltorch. spiraltorch tune\n"
                  "--install adds to it too.\n",

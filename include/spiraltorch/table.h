@@ -172,9 +172,10 @@ ST_API st_status st_table_header(const st_table *table, const char *prefix, char
 ST_API st_status st_table_install(const st_table *table, int32_t trust);
 
 /*
- * Like st_table_install, but keeps the installed entries and the tuner's findings. The new entries come last, so they win where they
- * overlap, and installed ones that they cover entirely for the same device are dropped. trust applies only to the new entries. Errors as
- * st_table_install and st_table_read_installed, and ST_E_CAPACITY: too many entries. On failure, nothing has changed.
+ * Like st_table_install, but keeps the installed entries and the tuner's findings. trust applies only to the new entries. Of all entries
+ * that match a request, a measured or trusted one wins over a hint, then the one with the nearest `rows`; the new entries win ties.
+ * Installed ones of the same device and `rows` that they cover entirely are dropped. Errors as st_table_install and
+ * st_table_read_installed, and ST_E_CAPACITY: too many entries. On failure, nothing has changed.
  */
 ST_API st_status st_table_add_installed(const st_table *table, int32_t trust);
 

@@ -255,6 +255,22 @@ def test_trusted_entries_win_over_earlier_ones_that_name_the_dtype(tmp_path, sta
     assert families((399, 15), (501, 15), (400, 9), (500, 21)) == [1] * 4
 
 
+def test_the_nearest_rows_win_over_the_order_of_installing(tmp_path, state):
+    def install(rows, mk, *options):
+        entries = [{"rows": rows, "cols_min": 1000, "cols_max": 9000, "k_max": 9, "sg": sg, "mk": mk} for sg in (True, False)]
+        run("table", put(tmp_path, entries), "--install", "--trust", *options, check=0)
+
+    def families():
+        request = ("plan", "--kind", "topk", "--cols", 5000, "-k", 5, "--device", "cpu")
+        return [answer(*request, "--rows", rows)["choice"]["mk"] for rows in (1, 4, 16)]
+
+    install(1, 3)
+    install(16, 0)
+    assert families() == [3, 0, 0]  # 4 is as near to 1 as to 16
+    install(16, 0, "--replace")
+    assert families() == [0, 0, 0]
+
+
 def test_a_damaged_installed_table_is_replaced_only_on_request(tmp_path, state):
     state.mkdir()
     (state / "tuner.json").write_text("[{")
