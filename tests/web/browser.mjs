@@ -163,6 +163,14 @@ async function openTab(send, url, deadline, source = '') {
                 await new Promise((resolve) => setTimeout(resolve, 100));
             }
         },
+        /** Clicks with the mouse at a point of the viewport. `clickCount` is 2 for the second click of a double click. */
+        async clickAt({ x, y }, clickCount = 1) {
+            for (const type of ['mousePressed', 'mouseReleased']) await send('Input.dispatchMouseEvent', { type, x, y, button: 'left', clickCount }, sessionId);
+        },
+        async reload() {
+            await tab.evaluate('globalThis.isStale = true; location.reload()');
+            await tab.until(`!globalThis.isStale && document.readyState === 'complete'`);
+        },
         async screenshot(width = 960) {
             await send('Emulation.setDeviceMetricsOverride', { width, height: 900, deviceScaleFactor: 1, mobile: false }, sessionId);
             return Buffer.from((await send('Page.captureScreenshot', {}, sessionId)).data, 'base64');
@@ -175,7 +183,8 @@ async function openTab(send, url, deadline, source = '') {
 
 /**
  * Runs `use` with a headless Chromium, as { origin, open(path, script), cpuSeconds() }. open runs the script before the page's own, and
- * resolves to a tab, with evaluate, until, screenshot and close. webgpu: composites on SwiftShader, which a WebGPU canvas needs.
+ * resolves to a tab, with evaluate, until, clickAt, reload, screenshot and close. webgpu: composites on SwiftShader, which a WebGPU canvas
+ * needs.
  */
 export async function withTabs(use, { seconds = 900, webgpu = false } = {}) {
     const profile = mkdtempSync(path.join(tmpdir(), 'spiraltorch-profile-')), server = serverOf(undefined, () => '', () => {});

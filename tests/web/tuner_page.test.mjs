@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// tuner_page.test.mjs - the tuner page's worker gets Pause and Resume while it opens or measures, as happens on a GPU.
+// tuner_page.test.mjs - the tuner page: its worker, which gets Pause and Resume while it measures, and the results that it keeps.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import test from 'node:test';
 import { Tuner } from '../../build/web/package/tuner.js';
+import { Results } from '../../web/tuner/results.js';
+import { missing, withTabs } from './browser.mjs';
 
 const send = (start) => globalThis.onmessage({ data: { start, device: 'cpu' } });
 
@@ -26,7 +28,8 @@ test('resuming continues with one tuner, and one measurement at a time', async (
     const opened = interrupt(Tuner, 'open'), posted = [];
     interrupt(Tuner.prototype, 'next');
     await new Promise((resolve) => {
-        globalThis.postMessage = ({ error, progress }) => {
+        globalThis.postMessage = ({ error, isPaused, progress }) => {
+            if (isPaused) return;
             if (posted.push(error ?? progress.measured) === 2 || error) resolve();
         };
         send(true);
@@ -35,3 +38,114 @@ test('resuming continues with one tuner, and one measurement at a time', async (
     assert.deepEqual(posted, [1, 2]);
     assert.equal(opened.length, 1);
 });
+
+test('each shape selects its own fastest result, whatever the order and the ranges', (t) => {
+    const stored = new Map(), original = Object.getOwnPropertyDescriptor(globalThis, 'localStorage');
+    const value = { getItem: (key) => stored.get(key) ?? null, setItem: (key, text) => stored.set(key, text) };
+    Object.defineProperty(globalThis, 'localStorage', { configurable: true, value });
+    t.after(() => (original ? Object.defineProperty(globalThis, 'localStorage', original) : delete globalThis.localStorage));
+    const entryOf = (cols, mk) => ({ kind: 'topk', rows: 1, cols_min: cols - 6, cols_max: cols + 6, k_max: 1, mk, gain: 1, mean_log_ns: 9 });
+    const addPoint = (ns, mk) => new Results().addGrid([{ kind: 1, rows: 1, cols: 16, k: 1, ns, gain: 1 }], [entryOf(16, mk)]);
+    const selected = (cols) => new Results().entries().findLast((entry) => entry.cols_min <= cols && cols <= entry.cols_max);
+    const addCall = (cols, mk, results = new Results()) => results.addCall({ cols, k: 1 }, entryOf(cols, mk), results.all());
+    addPoint(200, 1);
+    addPoint(100, 2);
+    addPoint(300, 3);
+    addCall(20, 4);
+    assert.deepEqual([16, 20].map((cols) => selected(cols).mk), [2, 4]);
+    addCall(16, 5); // on a busier machine, but it has beaten the table's plan
+    assert.deepEqual([selected(16).mk, selected(16).gain, selected(20).mk], [5, 2, 4]);
+});
+
+const options = { skip: missing('chromium') }, at = (id) => `document.getElementById('${id}')`;
+const says = (tab, id, pattern) => tab.until(`${pattern}.test(${at(id)}.textContent)`);
+const click = (tab, id) => tab.evaluate(`${at(id)}.click()`);
+const save = async (tab) => JSON.parse(await tab.evaluate(`new Promise((resolve) => {
+    HTMLAnchorElement.prototype.click = function () { resolve(fetch(this.href).then((response) => response.text())); };
+    ${at('save')}.click();
+})`));
+
+/**
+ * Gives the plans fixed times, in the page and in its worker: 130 ms, but 34 ms for `second` and 1 ms for `best`. Without these names, it
+ * takes them from the first race, whose third plan never ends. Whoever holds the lock "gpu" delays all measurements.
+ */
+const fixTimes = (origin, names) => `import { Race, RIGHT } from '${origin}/site/spiraltorch/race.js';
+    globalThis.names = ${JSON.stringify(names)};
+    Race.prototype.measure = async function (candidate, runs) {
+        globalThis.names ??= { second: this.nameOf(1), best: this.nameOf(3) };
+        if (${!names} && candidate === 2) await new Promise(() => {});
+        await navigator.locks.request('gpu', () => {});
+        this.verdicts[candidate] = RIGHT;
+        this.bestMs[candidate] = { [names.second]: 34, [names.best]: 1 }[this.nameOf(candidate)] ?? 130;
+        return 1e6 * this.bestMs[candidate] * runs;
+    };`;
+const urlOf = (source) => `URL.createObjectURL(new Blob([${source}], { type: 'text/javascript' }))`;
+
+async function tuneCall(tab, patch) {
+    await tab.evaluate(`import(${urlOf(JSON.stringify(patch))}).then(() => {
+        ${at('kind')}.value = 'midk'; ${at('cols')}.value = 16; ${at('k')}.value = 1; ${at('budget')}.value = 9999; ${at('tune')}.click();
+    })`);
+}
+
+test('the file has the best plan that was measured, and the browser keeps it', options, () => withTabs(async ({ origin, open }) => {
+    const tab = await open('/site/tuner/');
+    await tuneCall(tab, fixTimes(origin));
+    await says(tab, 'outcome', /plan 3/);
+    assert.ok(await tab.evaluate(`${at('start')}.disabled`));
+    await click(tab, 'tune');
+    await says(tab, 'outcome', /plan 2 won, and was 3.82 times/);
+    const names = await tab.evaluate('names');
+
+    await tab.evaluate(`{
+        const patch = ${urlOf(JSON.stringify(fixTimes(origin, names)))};
+        globalThis.Worker = class extends Worker {
+            constructor(url, given) { super(${urlOf('`import "${patch}"; import "${url}";`')}, given); }
+        };
+        ${at('grid')}.open = true;
+        ${at('start')}.click();
+    }`);
+    await says(tab, 'plot', /midk 1 of 1 x 16: [^,]*, 130.00 times/);
+
+    // Pause, while a grid point waits for the GPU.
+    await tab.evaluate(`new Promise((held) => navigator.locks.request('gpu', () => new Promise((resolve) => held(void (globalThis.release = resolve)))))`);
+    await tab.until('navigator.locks.query().then(({ pending }) => pending.length > 0)');
+    await click(tab, 'start');
+    await tab.evaluate('new Promise((resolve) => setTimeout(resolve, 300))');
+    assert.deepEqual(await tab.evaluate(`[${at('tune')}.disabled, ${at('start')}.disabled]`), [true, true]);
+    await tab.evaluate('release()');
+    await tab.until(`!${at('tune')}.disabled && ${at('start')}.textContent === 'Resume'`);
+
+    const saved = await save(tab), verdict = await tab.evaluate(`${at('verdict')}.textContent`);
+    const own = saved.filter(({ kind, rows, cols_min, cols_max }) => kind === 'midk' && rows === 1 && cols_min <= 16 && cols_max >= 16);
+    assert.deepEqual(own.filter(({ k_min = 0 }) => k_min <= 1).map(({ gain }) => Math.round(Math.exp(gain))), [130]);
+    await tab.evaluate(`location.assign('/site/')`);
+    await tab.until(`location.pathname !== '/site/tuner/' && document.readyState === 'complete'`);
+    await tab.evaluate('history.back()');
+    await says(tab, 'entries', /^Entries/);
+    await tab.reload();
+    assert.deepEqual(await save(tab), saved);
+    assert.equal(await tab.evaluate(`${at('verdict')}.textContent`), verdict);
+
+    await tuneCall(tab, fixTimes(origin, names));
+    await says(tab, 'outcome', /none was clearly faster, so the plan in use stays/);
+    assert.equal(await tab.evaluate(`${at('plans')}.querySelector('small').textContent`), names.best);
+    assert.deepEqual(await save(tab), saved);
+
+    for (const [isConfirmed, entries] of [[false, /^Entries/], [true, /^The table is empty/]]) {
+        await tab.evaluate(`confirm = () => ${isConfirmed}; ${at('clear')}.click()`);
+        await tab.reload();
+        assert.match(await tab.evaluate(`${at('entries')}.textContent`), entries);
+    }
+}, { webgpu: true, seconds: 600 }));
+
+test('CPU entries get no advice to install them, and can be saved when the storage is full', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/tuner/', `delete Navigator.prototype.gpu;
+        Storage.prototype.setItem = () => { throw new DOMException('full', 'QuotaExceededError'); };`);
+    await says(tab, 'note', /no GPU/);
+    await click(tab, 'start');
+    await says(tab, 'entries', /^Entries/);
+    const shown = await tab.evaluate('document.body.innerText');
+    assert.match(shown, /cannot keep the results[^]*timed in WebAssembly/);
+    assert.doesNotMatch(shown, /--install|keeps them/);
+    assert.equal((await save(tab))[0].backend, 'cpu');
+}, { seconds: 300 }));

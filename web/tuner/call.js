@@ -24,42 +24,52 @@ function verdictOf({ plans, candidates, winner, speedup }, baseline) {
     return `${tried}: ${plans.length > 1 ? 'none was clearly faster' : 'no other finished in time'}, so ${baseline} stays.`;
 }
 
-async function tune(onTable) {
+/** Tunes the form's call, starting from the plan that the results so far select. */
+async function tune(results, onWinner) {
     const [k, cols, rows, budget] = ['k', 'cols', 'rows', 'budget'].map((id) => element(id).valueAsNumber), { signal } = controller;
     say('Waiting for the GPU…');
-    const { gpu, features } = (engine ??= await load());
+    const before = results.all(), table = results.entries().filter(({ backend }) => backend !== 'cpu');
+    engine?.close();
+    const { gpu, features } = (engine = await load({ table: table.length > 0 ? table : undefined }));
     if (!gpu) return `There is no GPU to measure: ${features.gpu.reason}. The CPU's grid can be tuned.`;
-    const baseline = gpu.table === '[]' ? 'the default' : 'the plan in use'; // which may be an earlier winner
+    const baseline = table.length === 0 ? 'the default' : 'the plan in use'; // which may be an earlier winner
     say(`Compiling ${baseline}…`);
+    let winner = 0;
     const onProgress = (tuning) => {
         showPlans(tuning, baseline);
-        onTable(gpu.table);
+        if (tuning.winner !== winner) {
+            winner = tuning.winner;
+            results.addCall({ cols, k }, JSON.parse(gpu.table).at(-1), before);
+            onWinner();
+        }
         say(`Compiling and timing plan ${tuning.plans.length + 1} of ${tuning.candidates}…`);
     };
     const start = performance.now(), timer = setInterval(() => (element('spent').value = (performance.now() - start) / 1000 / budget), 500);
     const options = { shape: [rows, cols], k, dtype: element('dtype').value, budget, signal, onProgress };
     const tuning = await gpu.tune(element('kind').value, options).finally(() => clearInterval(timer));
+    await (await gpu.device).queue.onSubmittedWorkDone(); // an abandoned plan's runs would disturb the next measurement
     const isOutOfTime = tuning.plans.length < tuning.candidates && !signal.aborted;
     return verdictOf(tuning, baseline) + (isOutOfTime ? ' Allow more seconds to try the rest.' : '');
 }
 
 function setRunning(isRunning) {
     controller = isRunning ? new AbortController() : undefined;
-    Object.assign(element('tune'), { textContent: isRunning ? 'Stop' : 'Start', formNoValidate: isRunning, disabled: false });
+    Object.assign(element('tune'), { textContent: isRunning ? 'Stop' : 'Start', formNoValidate: isRunning });
     Object.assign(element('spent'), { hidden: !isRunning, value: 0 });
-    element('start').disabled = isRunning; // the grid would disturb the timings
 }
 
-/** Makes the form work. onTable receives the text of the table after each plan. */
-export function offerCall(onTable) {
+/** Makes the form work. It adds each winner to `results`, and then calls onWinner. onRunning is told when a call starts and ends. */
+export function offerCall(results, { onRunning, onWinner }) {
     element('dtype').append(...Object.keys(dtypes).map((name) => new Option(name)));
     setRunning(false);
     element('call').onsubmit = async (event) => {
         event.preventDefault();
         if (controller) return controller.abort();
         setRunning(true);
+        onRunning(true);
         element('plans').replaceChildren();
-        say(await tune(onTable).catch((error) => error.message));
+        say(await tune(results, onWinner).catch((error) => error.message));
         setRunning(false);
+        onRunning(false);
     };
 }

@@ -24,10 +24,10 @@ async function run(device) {
     }
 }
 
-// A GPU may still be opening or measuring when Resume arrives, so each run waits for the one before it.
+// A GPU may still be opening or measuring when a message arrives, so each waits for the run before it. Only then is a pause confirmed.
 onmessage = ({ data: { start, device } }) => {
     running = start;
-    lastRun = lastRun.then(() => run(device)).catch((error) => {
+    lastRun = lastRun.then(() => (start ? run(device) : postMessage({ isPaused: true }))).catch((error) => {
         running = false;
         postMessage({ error: error.message });
     });

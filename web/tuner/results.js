@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: AGPL-3.0-or-later
+// results.js - keeps the tuner page's best result for each shape in the browser's storage, and makes a tuning table of them.
+//
+// A result is { cols, k, ns, gain, entry, isOnGrid }. Its table entry names the device, kind, dtype and rows, and covers a range around the
+// measured cols and k. gain is ln(the default plan's time / ns). `fillers` are the entries that the grid interpolates between its FFTs.
+
+const STORAGE_KEY = 'spiraltorch-tuner';
+/** The kinds by their numbers in Tuner's results. */
+export const KINDS = { 1: 'topk', 2: 'midk', 3: 'bottomk', 5: 'fft' };
+
+/** Entries compete by their order in a table only if they have the same series. */
+const seriesOf = ({ backend, device, sg, kind, dtype, rows }) => [backend, device, sg, kind, dtype, rows].join();
+const keyOf = ({ entry, cols, k }) => [seriesOf(entry), cols, k].join();
+const covers = ({ cols_min, cols_max, k_min = 0, k_max }, { cols, k }) => cols_min <= cols && cols <= cols_max && k_min <= k && k <= k_max;
+
+function groupBy(items, nameOf) {
+    const groups = new Map();
+    for (const item of items) {
+        const name = nameOf(item);
+        if (!groups.has(name)) groups.set(name, []);
+        groups.get(name).push(item);
+    }
+    return groups;
+}
+
+export class Results {
+    #unsaved; // the state, while the storage does not accept it
+    /** Why the results are not stored, or ''. */
+    problem = '';
+
+    /** The storage is read for every use, because another tab may have added to it. */
+    #read() {
+        try {
+            const { results, fillers } = this.#unsaved ?? JSON.parse(localStorage.getItem(STORAGE_KEY)) ?? { results: [], fillers: [] };
+            return { results: new Map(results.map((result) => [keyOf(result), result])), fillers: [...fillers] };
+        } catch (error) {
+            this.problem = `The results in this browser cannot be read: ${error.message}`;
+            return { results: new Map(), fillers: [] };
+        }
+    }
+
+    #write({ results, fillers }) {
+        this.#unsaved = { results: [...results.values()], fillers };
+        try {
+            localStorage.setItem(STORAGE_KEY, JSON.stringify(this.#unsaved));
+            this.#unsaved = undefined;
+            this.problem = '';
+        } catch (error) {
+            this.problem = `This browser cannot keep the results, so save tuner.json before you leave the page: ${error.message}`;
+        }
+    }
+
+    all() {
+        return [...this.#read().results.values()];
+    }
+
+    clear() {
+        this.#write({ results: new Map(), fillers: [] });
+    }
+
+    /** Adds a run of the grid: all `points` that Tuner has measured so far, and the `entries` of its table. */
+    addGrid(points, entries) {
+        const { results, fillers } = this.#read(), unused = new Set(entries), groups = groupBy(entries, ({ kind, rows }) => `${kind} ${rows}`);
+        for (const { kind, rows, cols, k, ns, gain } of points) {
+            const entry = groups.get(`${KINDS[kind]} ${rows}`)?.findLast((each) => covers(each, { cols, k }));
+            if (!entry) continue; // a table that is too large leaves out the smallest gains
+            unused.delete(entry);
+            const result = { cols, k, ns, gain, entry }, earlier = results.get(keyOf(result));
+            // An equal time is the same measurement, whose range narrows as the grid gets finer.
+            results.set(keyOf(result), { ...(earlier?.ns < ns ? earlier : result), isOnGrid: true });
+        }
+        this.#write({ results, fillers: unused.size > 0 ? [...unused] : fillers });
+    }
+
+    /**
+     * Adds the winner of a single call. It has beaten the table's plan in interleaved runs, so it replaces that result even if the machine
+     * was busier meanwhile, and the gains add up. `before` is all() as of the call's start.
+     */
+    addCall({ cols, k }, entry, before) {
+        const state = this.#read(), key = keyOf({ entry, cols, k }), beaten = before.find((result) => keyOf(result) === key);
+        const gain = entry.gain + (beaten?.gain ?? 0);
+        state.results.delete(key); // the latest call comes last, and so wins for the shapes around it
+        state.results.set(key, { cols, k, ns: Math.exp(entry.mean_log_ns), gain, entry: { ...entry, gain }, isOnGrid: beaten?.isOnGrid });
+        this.#write(state);
+    }
+
+    /** The table. Later entries win, so a shape that a neighbor's range would take over gets one more entry, for itself alone. */
+    entries() {
+        const { results, fillers } = this.#read(), entries = [...fillers];
+        for (const series of groupBy(results.values(), ({ entry }) => seriesOf(entry)).values()) {
+            const own = [...new Map(series.map(({ entry }) => [JSON.stringify(entry), entry])).values()]; // FFTs may share an entry
+            const hidden = series.filter((result) => JSON.stringify(own.findLast((entry) => covers(entry, result))) !== JSON.stringify(result.entry));
+            entries.push(...own, ...hidden.map(({ entry, cols, k }) => ({ ...entry, cols_min: cols, cols_max: cols, k_min: k, k_max: k })));
+        }
+        return entries;
+    }
+}
