@@ -24,12 +24,18 @@ function fileOf(folder, url) {
     return file.startsWith(folder) && !file.includes('\0') && statSync(file, { throwIfNoEntry: false })?.isFile() ? file : undefined;
 }
 
-/** Serves a file from `folder`, or a 404. If `isolated` is true, it adds the cross-origin isolation headers, which threads need. */
+/** Serves a file from `folder`, a redirect or a 404. If `isolated` is true, it adds the cross-origin isolation headers, which threads need. */
 export function answer(folder, request, response, isolated = true) {
     const file = fileOf(folder, request.url);
     if (isolated) {
         response.setHeader('Cross-Origin-Opener-Policy', 'same-origin');
         response.setHeader('Cross-Origin-Embedder-Policy', 'require-corp');
+    }
+    const [, name, query] = request.url.match(/^([^?]*)(.*)$/);
+    if (!file && fileOf(folder, `${name}/`)) {
+        // A page's relative links need the slash. The location is relative too, since the folder may be served under a prefix.
+        response.writeHead(302, { location: `./${name.split('/').at(-1)}/${query}` }).end();
+        return;
     }
     if (!file) {
         response.writeHead(404, { 'content-type': 'text/plain' }).end('Page not found.\n');

@@ -27,13 +27,13 @@ function pitchAt(pixels, x) {
     return (brightness.indexOf(Math.max(...brightness)) * 4000) / HEIGHT;
 }
 
-/** One second of sines, as a WAV file with 16-bit samples. */
-function toneFile(...tones) {
+/** One second of sines, as a WAV file with 16-bit samples. Only the last of its channels has sound. */
+function toneFile(tones, channels = 1) {
     const RATE = 44100, words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
     const sampleAt = (i) => tones.reduce((sum, hertz) => sum + 5000 * Math.sin((2 * Math.PI * hertz * i) / RATE), 0);
-    const samples = Buffer.from(Int16Array.from({ length: RATE }, (_, i) => sampleAt(i)).buffer);
-    return Buffer.concat([Buffer.from('RIFF'), words(36 + samples.length), Buffer.from('WAVEfmt '), words(16, 0x10001, RATE, 2 * RATE, 0x100002),
-        Buffer.from('data'), words(samples.length), samples]);
+    const samples = Buffer.from(Int16Array.from({ length: channels * RATE }, (_, i) => ((i + 1) % channels ? 0 : sampleAt(Math.floor(i / channels)))).buffer);
+    return Buffer.concat([Buffer.from('RIFF'), words(36 + samples.length), Buffer.from('WAVEfmt '),
+        words(16, 1 | channels << 16, RATE, 2 * channels * RATE, 2 * channels | 16 << 16), Buffer.from('data'), words(samples.length), samples]);
 }
 
 const choose = (tab, name, bytes) => tab.evaluate(`{
@@ -51,7 +51,7 @@ async function visitCanvas(tab, device) {
     const typed = await pixelsOf(tab);
     await choose(tab, 'notes.txt', Buffer.from('no sound'));
     await says(tab, 'problem', /cannot decode notes.txt/);
-    await choose(tab, 'tone.wav', toneFile(1000));
+    await choose(tab, 'tone.wav', toneFile([1000]));
     await says(tab, 'caption', /1.0 seconds of tone.wav/);
     const sound = await pixelsOf(tab);
     assert.match(await tab.evaluate('document.body.innerText'), device);
@@ -75,7 +75,7 @@ test('the canvas does not fold high tones down, and a long file name fits a phon
     const tab = await open('/site/canvas/', NO_WEBGPU), name = 'recording_'.repeat(12);
     const fitsPhone = () => tab.screenshot(360).then(() => tab.evaluate('document.documentElement.scrollWidth <= innerWidth'));
     await says(tab, 'caption', /computed/);
-    await choose(tab, `${name}.wav`, toneFile(700, 5000, 7000, 9000, 13000));
+    await choose(tab, `${name}.wav`, toneFile([700, 5000, 7000, 9000, 13000]));
     await says(tab, 'caption', /seconds of recording/);
     const pixels = await pixelsOf(tab), column = columnOf(pixels, WIDTH / 2), silence = Math.min(...column);
     assert.ok(Math.abs(pitchAt(pixels, WIDTH / 2) - 700) < 16);
@@ -86,6 +86,20 @@ test('the canvas does not fold high tones down, and a long file name fits a phon
     await choose(tab, `${name}.txt`, Buffer.from('no sound'));
     await says(tab, 'problem', /cannot decode/);
     assert.ok(await fitsPhone());
+}));
+
+test('the canvas shows every channel of a sound, at its place on the frequency scale', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/canvas/', NO_WEBGPU);
+    await says(tab, 'caption', /computed/);
+    await choose(tab, 'three.wav', toneFile([3000], 3));
+    await says(tab, 'caption', /seconds of three.wav/);
+    assert.ok(Math.abs(pitchAt(await pixelsOf(tab), WIDTH / 2) - 3000) < 16);
+    const hertzAtLabel = await tab.evaluate(`{
+        const label = [...${at('scale')}.children].find((each) => each.textContent === '3 kHz').getBoundingClientRect();
+        const image = ${at('cpu')}.getBoundingClientRect();
+        (4000 * (image.bottom - (label.top + label.bottom) / 2)) / image.height;
+    }`);
+    assert.ok(Math.abs(hertzAtLabel - 3000) < 32, `${hertzAtLabel}`);
 }));
 
 test('a character of several code points is one note', () => {
@@ -110,7 +124,7 @@ test('the tuner saves a winner while it runs, and names it when the time is up',
         ${at('save')}.click();
     })`));
     assert.deepEqual(saved.map(({ sg }) => sg), [true]);
-    assert.match(await shown(), /only to a device with subgroups[^]*--install tuner.json installs it, and replaces/);
+    assert.match(await shown(), /only to a device with subgroups[^]*--install tuner.json adds it to the installed table/);
     assert.doesNotMatch(await shown(), /without subgroups/);
     assert.match(await tab.evaluate(`${at('plans')}.lastChild.textContent`), new RegExp(`^20 ms at best: .*mk ${saved[0].mk} mkd ${saved[0].mkd} `));
     await tab.evaluate('performance.now = () => 1e9');

@@ -39,13 +39,15 @@ test('what it cannot do is said in a line', async () => {
     }
 });
 
-test('pages come with the headers that threads need', async () => {
+test('pages come with the headers that threads need, and a folder gets its slash', async () => {
     const server = spawn(process.execPath, [program, '0'], { stdio: ['ignore', 'pipe', 'inherit'] });
     try {
         const address = String(await new Promise((resolve) => server.stdout.once('data', resolve))).trim(), page = await fetch(address);
         assert.match(await page.text(), /<title>SpiralTorch in the browser<\/title>/);
         assert.equal(page.headers.get('cross-origin-opener-policy'), 'same-origin');
         assert.equal((await fetch(new URL('none', address))).status, 404);
+        const tuner = await fetch(new URL('tuner?a=1', address));
+        assert.deepEqual([tuner.status, tuner.url], [200, `${address}tuner/?a=1`]);
     } finally {
         server.kill();
     }

@@ -83,4 +83,5 @@ element('sound').onchange = ({ target, target: { files: [file] } }) => file && s
     (decoded) => target.files[0] === file && setSignal(decoded), // unless the visitor has moved on
     () => report(`This browser cannot decode ${file.name}. Try a WAV or MP3 file.`));
 element('device').onchange = element('palette').onchange = redraw;
+for (const id of ['text', 'sound', 'device', 'palette']) element(id).disabled = false;
 redraw();

@@ -30,11 +30,12 @@ export function signalOfText(text) {
 
 /** The start of a sound file, mixed down to one channel and scaled to a peak of 1. */
 export async function signalOfFile(file) {
-    const context = new OfflineAudioContext(1, MAX_SECONDS * RATE, RATE), buffer = await context.decodeAudioData(await file.arrayBuffer());
-    const source = new AudioBufferSourceNode(context, { buffer });
-    source.connect(context.destination);
-    source.start();
-    const samples = (await context.startRendering()).getChannelData(0).subarray(0, buffer.length), seconds = samples.length / RATE;
+    const context = new OfflineAudioContext(1, 1, RATE), buffer = await context.decodeAudioData(await file.arrayBuffer());
+    const samples = new Float32Array(Math.min(buffer.length, MAX_SECONDS * RATE)), seconds = samples.length / RATE;
+    // Web Audio's own downmix drops channels, unless there are two or four.
+    for (let channel = 0; channel < buffer.numberOfChannels; channel++) {
+        buffer.getChannelData(channel).subarray(0, samples.length).forEach((sample, i) => (samples[i] += sample));
+    }
     const peak = samples.reduce((largest, sample) => Math.max(largest, Math.abs(sample)), 0) || 1;
     const labels = [0.1, 0.3, 0.5, 0.7, 0.9].map((share) => `${(share * seconds).toFixed(2)} s`);
     return { samples: samples.map((sample) => sample / peak), labels, name: `the first ${seconds.toFixed(1)} seconds of ${file.name}` };

@@ -5,7 +5,9 @@ import { distanceOf, drawnRadius, View } from './view.js';
 const GROUPS = 10, LEAST_PART = 1 / 60; // of all nodes, for a colour of their own
 /** How strongly what is outside the chosen tree is drawn; and the hyperbolic length of an arc's straight pieces. */
 const FAINT = 0.25, STEP = 0.2;
-const PAPER = Uint8Array.of(22, 24, 31, 255), GREY = [150, 154, 166];
+const PAPER = Uint8Array.of(22, 24, 31, 255), GREY = [150, 154, 166], WHITE = Float32Array.of(255, 255, 255);
+/** The half-width of the path to the root, and the radius of its nodes, in pixels. */
+const PATH_HALF = 1.6, PATH_DOT = 5;
 const COLOURS = [[244, 96, 84], [84, 168, 232], [104, 196, 104], [255, 152, 56], [176, 132, 236], [52, 196, 196], [240, 120, 188], [208, 172, 60],
     [128, 140, 248], [188, 140, 112]];
 
@@ -13,6 +15,7 @@ export class Disk {
     #x = 0;
     #y = 0;
     #strength = 1;
+    #tint; // replaces the nodes' own colors while the path is drawn
 
     /** @param {Int32Array} parents the parent of each node, or -1 for a root. The image is `side` pixels square. */
     constructor(side, parents, root) {
@@ -40,11 +43,13 @@ export class Disk {
         return this.order.filter((each) => this.parents[each] === node);
     }
 
-    /** Highlights a node's subtree, or its parent's if the node is a leaf. */
+    /** Highlights a node's subtree, or its parent's if the node is a leaf, and finds its `path`: the node, then its ancestors. */
     choose(node) {
         const { parents, inTree } = this, top = this.sizes[node] > 1 || parents[node] < 0 ? node : parents[node];
         for (const each of this.order) inTree[each] = each === top || inTree[parents[each]] === 1; // parents come first
         this.chosen = node;
+        this.path = [];
+        for (let each = node; each >= 0; each = parents[each]) this.path.push(each);
         this.tree = this.order.filter((each) => inTree[each]);
     }
 
@@ -63,6 +68,12 @@ export class Disk {
             for (const node of order) if (parents[node] >= 0 && inTree[parents[node]] === inside) this.#geodesic(node, parents[node], points);
             for (const node of order) if (inTree[node] === inside) this.#dot(places[2 * node], places[2 * node + 1], node, (1 + 0.7 * widths[node] + inside) * side / 900);
         }
+        this.#tint = WHITE;
+        for (const node of this.path) {
+            if (parents[node] >= 0) this.#geodesic(node, parents[node], points);
+            this.#dot(places[2 * node], places[2 * node + 1], node, PATH_DOT * side / 900);
+        }
+        this.#tint = undefined;
         return pixels;
     }
 
@@ -81,7 +92,7 @@ export class Disk {
         for (let step = 1; step <= steps; step++) {
             const u = Math.sinh(length - (length * step) / steps) / whole, v = Math.sinh((length * step) / steps) / whole;
             this.#place(u * lifted[2 * from] + v * lifted[2 * to], u * lifted[2 * from + 1] + v * lifted[2 * to + 1]);
-            this.#line(x, y, this.#x, this.#y, this.widths[from] / 2, from);
+            this.#line(x, y, this.#x, this.#y, this.#tint ? PATH_HALF : this.widths[from] / 2, from);
             [x, y] = [this.#x, this.#y];
         }
     }
@@ -94,7 +105,7 @@ export class Disk {
     #line(x0, y0, x1, y1, half, node) {
         const isFlat = Math.abs(x1 - x0) >= Math.abs(y1 - y0), [a0, b0, a1, b1] = isFlat ? [x0, y0, x1, y1] : [y0, x0, y1, x1];
         if (a0 === a1) return;
-        const slope = (b1 - b0) / (a1 - a0), reach = half * Math.sqrt(1 + slope * slope), share = this.widths[node] > 1 ? 0.7 : 0.22;
+        const slope = (b1 - b0) / (a1 - a0), reach = half * Math.sqrt(1 + slope * slope), share = this.#tint || this.widths[node] > 1 ? 0.7 : 0.22;
         for (let along = Math.ceil(Math.min(a0, a1) - 0.5), end = Math.max(a0, a1) - 0.5; along < end; along++) {
             const middle = b0 + slope * (along + 0.5 - a0);
             for (let at = Math.floor(middle - reach); at < middle + reach; at++) {
@@ -115,11 +126,11 @@ export class Disk {
 
     #blend(column, row, node, share) {
         if (column < 0 || row < 0 || column >= this.side || row >= this.side) return;
-        const at = 4 * (row * this.side + column), { pixels, colours } = this;
+        const at = 4 * (row * this.side + column), { pixels } = this, colours = this.#tint ?? this.colours, first = this.#tint ? 0 : 3 * node;
         share *= this.#strength;
-        pixels[at] += (colours[3 * node] - pixels[at]) * share;
-        pixels[at + 1] += (colours[3 * node + 1] - pixels[at + 1]) * share;
-        pixels[at + 2] += (colours[3 * node + 2] - pixels[at + 2]) * share;
+        pixels[at] += (colours[first] - pixels[at]) * share;
+        pixels[at + 1] += (colours[first + 1] - pixels[at + 1]) * share;
+        pixels[at + 2] += (colours[first + 2] - pixels[at + 2]) * share;
     }
 
     /** Returns the node that was drawn nearest to pixel (x, y), or -1 if none is closer than `within` pixels. */

@@ -22,20 +22,42 @@ const pointsOf = (epoch) => history.subarray((epoch - 1) * 2 * names.length, epo
 const taken = [];
 let hierarchy, seed = 0, trained = 0, shown = 0, lastFrame; // lastFrame: undefined while nothing moves
 
-/** Names stand above their nodes, or below, where no other stands: the chosen one, then the largest trees of its own. */
+/** Offsets of a label from its node, in font sizes. Labels on the path must all be shown, so they may move away in a spiral. */
+const BESIDE = [[0, -0.95], [0, 0.95]];
+const AROUND = [...BESIDE, ...Array.from({ length: 400 }, (_, i) => [2 * Math.sin(i), Math.cos(i)].map((part) => part * (1 + i / 32)))];
+
+/** Returns the first of the offsets at which a node's label is inside the disk and clear of the others, or undefined. */
+function placeLabel(node, offsets, size, gap) {
+    const half = context.measureText(names[node]).width / 2, middle = canvas.width / 2;
+    for (const [right, down] of offsets) {
+        const x = disk.places[2 * node] + right * size, y = disk.places[2 * node + 1] + down * size;
+        const isInside = Math.hypot(Math.abs(x - middle) + half, Math.abs(y - middle) + size / 2) < middle;
+        const collides = (other) => Math.abs(other.x - x) < other.half + half + gap && Math.abs(other.y - y) < size + gap;
+        if (isInside && !taken.some(collides)) return { x, y, half, size, node, isMoved: right !== 0 };
+    }
+    return undefined;
+}
+
+/** Labels the path to the root in white, and then, if there is space, the largest subtrees of the chosen node. */
 function write() {
-    const pixel = canvas.width / canvas.clientWidth, size = 12.5 * pixel, middle = canvas.width / 2;
+    const pixel = canvas.width / canvas.clientWidth, size = 12.5 * pixel, gap = disk.tree.length > 40 ? size : size / 4;
     taken.length = 0;
-    Object.assign(context, { font: `600 ${size}px system-ui, sans-serif`, textAlign: 'center', textBaseline: 'middle', lineWidth: 3.5 * pixel,
-        lineJoin: 'round', strokeStyle: '#16181f' });
-    for (const node of new Set([disk.chosen, ...disk.tree, ...disk.heads])) {
-        const half = context.measureText(names[node]).width / 2, x = disk.places[2 * node], gap = disk.tree.length > 40 ? size : size / 4;
-        const y = [-0.95, 0.95].map((away) => disk.places[2 * node + 1] + away * size).find((top) => (
-            Math.hypot(Math.abs(x - middle) + half, Math.abs(top - middle) + size / 2) < middle &&
-            !taken.some((other) => Math.abs(other.x - x) < other.half + half + gap && Math.abs(other.y - top) < size + gap)));
-        if (y === undefined) continue;
-        taken.push({ x, y, half, size, node });
-        context.fillStyle = node === disk.chosen ? '#fff' : `rgb(${Array.from(disk.colours.subarray(3 * node, 3 * node + 3), (part) => 0.6 * part + 102)})`;
+    Object.assign(context, { font: `600 ${size}px system-ui, sans-serif`, textAlign: 'center', textBaseline: 'middle', lineJoin: 'round' });
+    for (const node of new Set([...disk.path, ...disk.tree])) {
+        const label = disk.path.includes(node) ? placeLabel(node, AROUND, size, size / 4) : placeLabel(node, BESIDE, size, gap);
+        if (label) taken.push(label);
+    }
+    Object.assign(context, { strokeStyle: '#fff8', lineWidth: pixel });
+    context.beginPath();
+    for (const { x, y, node } of taken.filter(({ isMoved }) => isMoved)) {
+        context.moveTo(disk.places[2 * node], disk.places[2 * node + 1]);
+        context.lineTo(x, y);
+    }
+    context.stroke();
+    Object.assign(context, { strokeStyle: '#16181f', lineWidth: 3.5 * pixel });
+    for (const { x, y, node } of taken) {
+        const lightened = Array.from(disk.colours.subarray(3 * node, 3 * node + 3), (part) => 0.6 * part + 102);
+        context.fillStyle = disk.path.includes(node) ? '#fff' : `rgb(${lightened})`;
         context.strokeText(names[node], x, y);
         context.fillText(names[node], x, y);
     }
@@ -128,5 +150,6 @@ element('all').onclick = () => {
 };
 element('again').onclick = start;
 addEventListener('resize', wake);
+for (const id of ['find', 'all', 'slider', 'again']) element(id).disabled = false;
 start();
 choose(root);

@@ -78,6 +78,7 @@ element('start').onclick = async () => {
     await run().catch((error) => { element('verdict').textContent = `Failed: ${error.message}`; });
     element('start').disabled = false;
 };
+element('start').disabled = false;
 
 element('copy').onclick = () => {
     element('report').select(); // so that it can be copied by hand if the clipboard is not allowed
