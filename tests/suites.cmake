@@ -211,6 +211,8 @@ if(TARGET spiraltorch_python)
     endif()
     st_add_pytest(oldest/dask ARGS tests/python/clusters PYTHON system COST 20)
     st_add_pytest(dask/clusters ARGS tests/python/clusters SIZE ci COST 150)
+    # These need no download, and guard against results from guessed settings.
+    st_add_pytest(python/offline_models ARGS tests/python/pretrained/test_hub.py -k "guess or partial or adapter" SIZE ci COST 10)
     st_add_pytest(models/pretrained ARGS tests/python/pretrained COST 30 ENV "HF_HOME=${test_cache}/huggingface")
     st_add_pytest(models/served ARGS tests/python/pretrained/test_served_models.py
         tests/python/pretrained/test_pretrained.py::test_distilgpt2 COST 90 ENV "HF_HOME=${test_cache}/huggingface" ST_TEST_LARGE_MODELS=1)
