@@ -380,6 +380,23 @@ def test_inputs_live_until_their_kernel_has_ended(driver):
     assert all(each() is None for each in alive)
 
 
+def test_cupys_stream_lives_until_its_fence_was_queried(driver, cupy):
+    """CuPy destroys a stream with its last reference, and HIP reads an event's stream at every query."""
+    class Stream:
+        ptr, is_capturing = cupy.stream.value, staticmethod(lambda: False)
+
+    x, other = cupy.asarray(numpy.arange(80, dtype="f4").reshape(2, 40)), There(driver, numpy.zeros((1, 4), "f4"))
+    current = [Stream()]
+    cupy.cuda.get_current_stream, alive = lambda: current[0], weakref.ref(current[0])
+    st.topk(other, 1)
+    indices = st.topk(x, 1, lengths=There(driver, numpy.int32([5, 9]))).indices
+    current.clear()
+    assert alive() is not None
+    driver.call("cuStreamSynchronize", cupy.stream)
+    st.topk(other, 1)
+    assert alive() is None and indices.get().tolist() == [[4], [8]]
+
+
 def test_lengths_and_out_on_other_streams(driver):
     x, streams = numpy.arange(80, dtype="f4").reshape(2, 40), [driver.stream() for _ in range(3)]
     lengths, late = on_stream(driver, numpy.int32([40, 40]), streams[1]), ctypes.c_uint64(driver.up(numpy.int32([5, 9])))

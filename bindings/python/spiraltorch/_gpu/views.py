@@ -75,6 +75,13 @@ def _cupy_stream(x: Any) -> Any:
         return sys.modules["cupy"].cuda.get_current_stream()
 
 
+def _stream_owner(x: Any) -> object:
+    """Return what keeps an array's stream alive, if anything must. CuPy and Numba destroy a stream with its last reference."""
+    if isinstance(x, CudaArray):
+        return x._kept
+    return _cupy_stream(x) if _is_cupy(x) else getattr(x, "stream", None)
+
+
 def _view_tensor(x: Any, name: str) -> _DeviceView:
     if x.is_neg():
         raise ValueError(f"{name}: is a view that negates its memory; give {name}.resolve_neg()")
@@ -186,7 +193,7 @@ def _read_beside(like: object, given: Any, name: str) -> _DeviceView:
 def _read_output(like: object, given: Any, name: str) -> _DeviceView:
     seen = _read_beside(like, given, name)
     if seen.is_read_only:
-        raise ValueError(f"{name}: is read-only")
+        raise ValueError(f"{name}: is read-only; omit out= and use the returned arrays")
     if _is_tensor(given):
         if given.requires_grad and sys.modules["torch"].is_grad_enabled():
             raise ValueError(f"{name}: requires a gradient, which this function does not propagate; give {name}.detach()")
@@ -228,7 +235,7 @@ def _make(like: object, shape: tuple[int, ...], dtype: str, data: bytes | None =
             made = cupy.asarray(sys.modules["numpy"].frombuffer(data, dtype).reshape(shape)) if data else cupy.empty(shape, dtype)
     else:
         made = CudaArray(seen.device, shape, dtype, seen.stream, data)
-        made._kept = x._kept if isinstance(x, CudaArray) else getattr(x, "stream", None)  # Numba destroys a stream with its last array
+        made._kept = _stream_owner(x)
     return _view(made, "out")
 
 
@@ -244,8 +251,8 @@ def _retain(like: object, *used: _DeviceView) -> None:
             seen.array._block.fences[first.stream] = fence
             if fence is None:  # a graph is captured
                 seen.array._block.idle, seen.array._kept = None, (seen.array._kept, held)
-    if fence is not None:
-        pool.hold(first.device, first.stream, fence, held)
+    if fence is not None:  # a later call queries the fence, for which HIP reads its stream
+        pool.hold(first.device, first.stream, fence, [*held, _stream_owner(first.array)] if held else [])
 
 
 def _place_of(seen: _DeviceView) -> Any:
