@@ -558,7 +558,7 @@ def test_merging_parts_that_lie_apart(driver, largest):
     for wrong, words in (([parts[0], there[0]], "one device"), ([there[0], parts[0]], "one device"),
                          ([there[0], there[0][:1]], "item 1 .* is not a .* pair")):
         with pytest.raises((ValueError, TypeError), match=words):
-            st.merge(wrong, 2)
+            st.merge(wrong, 2, largest)
 
 
 def test_merging_what_was_gathered_takes_one_launch(driver, monkeypatch):
