@@ -68,11 +68,13 @@ ST_ELEMENTWISE_LIST(DEFINE)
 #define y (ys[i])
 #define g fn_conj(gs[i])
 
+#define DECLARE_OPERANDS                                                                                                                   \
+    const T *as = operands[0], *bs = operands[1], *cs = operands[2], *ds = operands[3];                                                    \
+    const T *ys = operands[ST_OPERAND_Y], *gs = operands[ST_OPERAND_G];                                                                    \
+    (void)as, (void)bs, (void)cs, (void)ds, (void)ys, (void)gs
 #define KERNEL(FUNCTION, EXPRESSION)                                                                                                       \
     static void FUNCTION(size_t count, const void *const *operands, void *restrict out) {                                                  \
-        const T *as = operands[0], *bs = operands[1], *cs = operands[2], *ds = operands[3];                                                \
-        const T *ys = operands[ST_OPERAND_Y], *gs = operands[ST_OPERAND_G];                                                                \
-        (void)as, (void)bs, (void)cs, (void)ds, (void)ys, (void)gs;                                                                        \
+        DECLARE_OPERANDS;                                                                                                                  \
         for (size_t i = 0; i < count; i++) ((T *)out)[i] = (EXPRESSION);                                                                   \
     }
 #define DERIVATIVE_KERNEL(PREFIX, OPERAND, DERIVATIVE) KERNEL(PREFIX##_##OPERAND, fn_conj(DERIVATIVE))
@@ -80,6 +82,51 @@ ST_ELEMENTWISE_LIST(DEFINE)
     FOR_##CLASS(KERNEL(map_##NAME, NAME(ARGUMENTS_##N)))                                                                                   \
         GRADIENTS_##CLASS(EACH_DERIVATIVE_##N(DERIVATIVE_KERNEL, derivative_##NAME, __VA_ARGS__))
 ST_ELEMENTWISE_LIST(KERNELS_OF)
+
+/*
+ * A vectorized `pick` computes both alternatives. The series of f64 are so long that it pays to skip them for each group of elements that
+ * all take the other one. Where CONDITION holds, RESULT must have the bits of the formula in elementwise_list.h.
+ */
+#if defined(IS_F64) && defined(__AVX2__)
+enum { SHORTCUT_GROUP = 16 };
+
+static void run_range(st_map_kernel *kernel, size_t first, size_t end, const void *const *operands, T *out) {
+    const void *rest[ST_KERNEL_OPERANDS];
+    for (int i = 0; i < ST_KERNEL_OPERANDS; i++) rest[i] = operands[i] != NULL ? (const T *)operands[i] + first : NULL;
+    kernel(end - first, rest, out + first);
+}
+
+#define SHORTCUT(FUNCTION, CONDITION, RESULT)                                                                                              \
+    static void shortcut_##FUNCTION(size_t count, const void *const *operands, void *restrict out) {                                       \
+        DECLARE_OPERANDS;                                                                                                                  \
+        size_t done = 0;                                                                                                                   \
+        for (size_t first = 0, end = SHORTCUT_GROUP; end <= count; first = end, end += SHORTCUT_GROUP) {                                   \
+            size_t matches = 0;                                                                                                            \
+            for (size_t i = first; i < end; i++) matches += (CONDITION);                                                                   \
+            if (matches < SHORTCUT_GROUP) continue;                                                                                        \
+            if (done < first) run_range(FUNCTION, done, first, operands, out);                                                             \
+            for (size_t i = first; i < end; i++) ((T *)out)[i] = (RESULT);                                                                 \
+            done = end;                                                                                                                    \
+        }                                                                                                                                  \
+        run_range(FUNCTION, done, count, operands, out);                                                                                   \
+    }
+SHORTCUT(map_ELU, a > 0, MUL(a, c))
+SHORTCUT(derivative_ELU_0, a > 0, MUL(g, c))
+SHORTCUT(map_SOFTPLUS, MUL(a, b) > c, a)
+SHORTCUT(derivative_SOFTPLUS_0, MUL(a, b) > c, g)
+SHORTCUT(map_MISH, a > 40, a)
+SHORTCUT(derivative_MISH_0, (a > 40) & !is_inf(a), g)
+SHORTCUT(map_XLOGY, a == 0, pick(is_nan(b), b, 0))
+
+/* The slots below take these instead. */
+#define map_ELU shortcut_map_ELU
+#define derivative_ELU_0 shortcut_derivative_ELU_0
+#define map_SOFTPLUS shortcut_map_SOFTPLUS
+#define derivative_SOFTPLUS_0 shortcut_derivative_SOFTPLUS_0
+#define map_MISH shortcut_map_MISH
+#define derivative_MISH_0 shortcut_derivative_MISH_0
+#define map_XLOGY shortcut_map_XLOGY
+#endif
 
 #undef a
 #undef b

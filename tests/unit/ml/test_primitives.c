@@ -130,8 +130,7 @@ static void fill(st_random *random, st_dtype type, void *to) {
     }
 }
 
-/* The ulps by which an f64 kernel may differ from the portable one. That has libm's exp, log and tanh, and those for AVX2 have their own.
- */
+/* The ulps by which an f64 kernel may differ from the portable one, which takes exp, log and tanh from libm. */
 static double allowed_ulps(int32_t op, int is_derivative) {
     switch (op) {
         case ST_MAP_EXP:
@@ -213,6 +212,43 @@ static void test_instruction_sets_agree(void **state) {
                 for (int i = 0; i < ST_MAP_OPERANDS; i++)
                     assert_kernels_agree(op, 1, type, a->derivative[op][i], b->derivative[op][i], operands);
             }
+        }
+}
+
+static void assert_each_as_if_alone(st_map_kernel *kernel, const void *const *operands) {
+    double together[NUMBERS], alone;
+    kernel(NUMBERS, operands, together);
+    for (size_t i = 0; i < NUMBERS; i++) {
+        const void *one[ST_KERNEL_OPERANDS];
+        for (int j = 0; j < ST_KERNEL_OPERANDS; j++) one[j] = (const double *)operands[j] + i;
+        kernel(1, one, &alone);
+        if (!isnan(alone) || !isnan(together[i])) assert_memory_equal(&alone, &together[i], sizeof alone);
+    }
+}
+
+/* These f64 kernels skip their series in a long run of elements that need none. One element that does need it takes every position. */
+static void test_skipped_series_change_no_result(void **state) {
+    (void)state;
+    static const struct {
+        int32_t op;
+        double plain, others[3];
+    } cases[] = {{ST_MAP_ELU, 0.3, {-0.5, 0, NAN}},
+                 {ST_MAP_SOFTPLUS, 5, {0.5, -5, NAN}},
+                 {ST_MAP_MISH, 40.5, {10, INFINITY, NAN}},
+                 {ST_MAP_XLOGY, 0, {0.5, -5, NAN}}};
+    static double memory[ST_KERNEL_OPERANDS][NUMBERS];
+    const void *const operands[] = {memory[0], memory[1], memory[2], memory[3], memory[4], memory[5]};
+    st_processor processor;
+    st_processor_detect(&processor);
+    const st_typed_kernels *kernels = st_typed_kernels_for(processor.isas >> ST_ISA_AVX2 & 1 ? ST_ISA_AVX2 : ST_ISA_PORTABLE, ST_F64);
+    for (int j = 1; j < ST_KERNEL_OPERANDS; j++)
+        for (int i = 0; i < NUMBERS; i++) memory[j][i] = j + i / 300.0;
+    for (size_t n = 0; n < sizeof cases / sizeof *cases; n++)
+        for (size_t other = 0; other < NUMBERS; other++) {
+            for (size_t i = 0; i < NUMBERS; i++) memory[0][i] = i == other ? cases[n].others[other % 3] : cases[n].plain;
+            memory[1][70] = other % 2 == 0 ? (double)NAN : 1;
+            assert_each_as_if_alone(kernels->map[cases[n].op], operands);
+            assert_each_as_if_alone(kernels->derivative[cases[n].op][0], operands);
         }
 }
 
@@ -331,6 +367,7 @@ static void test_errors(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_derivative_matches_finite_differences),
                                        cmocka_unit_test(test_instruction_sets_agree),
+                                       cmocka_unit_test(test_skipped_series_change_no_result),
                                        cmocka_unit_test(test_sort_windows),
                                        cmocka_unit_test(test_threads_give_the_same_bits),
                                        cmocka_unit_test(test_failing_allocations_leak_nothing),
