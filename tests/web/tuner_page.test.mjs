@@ -39,15 +39,21 @@ test('resuming continues with one tuner, and one measurement at a time', async (
     assert.equal(opened.length, 1);
 });
 
-test('each shape selects its own fastest result, whatever the order and the ranges', (t) => {
+/** Gives Node a localStorage until the test ends. */
+function useStorage(t) {
     const stored = new Map(), original = Object.getOwnPropertyDescriptor(globalThis, 'localStorage');
     const value = { getItem: (key) => stored.get(key) ?? null, setItem: (key, text) => stored.set(key, text) };
     Object.defineProperty(globalThis, 'localStorage', { configurable: true, value });
     t.after(() => (original ? Object.defineProperty(globalThis, 'localStorage', original) : delete globalThis.localStorage));
-    const entryOf = (cols, mk) => ({ kind: 'topk', rows: 1, cols_min: cols - 6, cols_max: cols + 6, k_max: 1, mk, gain: 1, mean_log_ns: 9 });
-    const addPoint = (ns, mk) => new Results().addGrid([{ kind: 1, rows: 1, cols: 16, k: 1, ns, gain: 1 }], [entryOf(16, mk)]);
-    const selected = (cols) => new Results().entries().findLast((entry) => entry.cols_min <= cols && cols <= entry.cols_max);
-    const addCall = (cols, mk, results = new Results()) => results.addCall({ cols, k: 1 }, entryOf(cols, mk), results.all());
+}
+
+const entryOf = (cols, mk) => ({ kind: 'topk', rows: 1, cols_min: cols - 6, cols_max: cols + 6, k_max: 1, mk, gain: 1, mean_log_ns: 9 });
+const addPoint = (ns, mk, more) => new Results().addGrid([{ kind: 1, rows: 1, cols: 16, k: 1, ns, gain: 1 }], [{ ...entryOf(16, mk), ...more }]);
+const selected = (cols) => new Results().entries().findLast((entry) => entry.cols_min <= cols && cols <= entry.cols_max);
+const addCall = (cols, mk, results = new Results()) => results.addCall({ cols, k: 1 }, entryOf(cols, mk), results.all());
+
+test('each shape selects its own fastest result, whatever the order and the ranges', (t) => {
+    useStorage(t);
     addPoint(200, 1);
     addPoint(100, 2);
     addPoint(300, 3);
@@ -55,6 +61,41 @@ test('each shape selects its own fastest result, whatever the order and the rang
     assert.deepEqual([16, 20].map((cols) => selected(cols).mk), [2, 4]);
     addCall(16, 5); // on a busier machine, but it has beaten the table's plan
     assert.deepEqual([selected(16).mk, selected(16).gain, selected(20).mk], [5, 2, 4]);
+});
+
+test('a resumed grid does not bring back the plan that a call has beaten', (t) => {
+    useStorage(t);
+    addPoint(100, 1);
+    addCall(16, 2);
+    addPoint(100, 1); // the grid reports all of its points again
+    assert.equal(selected(16).mk, 2);
+});
+
+test('a result of other kernels gives way to a new one, even if that is slower', (t) => {
+    useStorage(t);
+    addPoint(100, 1, { kernel_hash: 'a' });
+    addPoint(200, 2, { kernel_hash: 'b' });
+    assert.equal(selected(16).mk, 2);
+    addCall(16, 3);
+    assert.equal(selected(16).gain, 1, 'a gain over other kernels is not added');
+});
+
+test('damaged or foreign data in the storage is left out and reported, and costs no sound result', (t) => {
+    useStorage(t);
+    addPoint(100, 1);
+    const key = 'spiraltorch-tuner', text = localStorage.getItem(key), [sound] = JSON.parse(text).results, results = new Results();
+    const damaged = [null, { entry: {} }, { ...sound, cols: null }, { ...sound, entry: { ...sound.entry, kind: 'sort' } }];
+    const partlySound = [...damaged.map((each) => ({ results: [sound, each], fillers: [] })), { results: [sound], fillers: [null] }];
+    const unreadable = [text.slice(0, 50), '[]', '{"results":[],"fillers":"abc"}'];
+    for (const stored of [...unreadable, ...partlySound.map((each) => JSON.stringify(each))]) {
+        const kept = unreadable.includes(stored) ? [] : [sound.entry];
+        localStorage.setItem(key, stored);
+        assert.deepEqual(results.entries(), kept, stored);
+        assert.match(results.problem, /cannot be read/, stored);
+        addCall(100, 2); // in another tab
+        assert.deepEqual(results.entries(), [...kept, entryOf(100, 2)], stored);
+        assert.equal(results.problem, '', stored);
+    }
 });
 
 const options = { skip: missing('chromium') }, at = (id) => `document.getElementById('${id}')`;

@@ -5,6 +5,7 @@
 // measured cols and k. gain is ln(the default plan's time / ns). `fillers` are the entries that the grid interpolates between its FFTs.
 
 const STORAGE_KEY = 'spiraltorch-tuner';
+const DAMAGED = 'This browser holds results that cannot be read. They are left out of the table, and the next new result deletes them.';
 /** The kinds by their numbers in Tuner's results. */
 export const KINDS = { 1: 'topk', 2: 'midk', 3: 'bottomk', 5: 'fft' };
 
@@ -23,20 +24,30 @@ function groupBy(items, nameOf) {
     return groups;
 }
 
+const isEntry = (entry) => Object.values(KINDS).includes(entry?.kind) && Number.isInteger(entry.rows);
+const isResult = (result) => isEntry(result?.entry) && [result.cols, result.k, result.ns, result.gain].every(Number.isFinite);
+
+/** Returns the stored results and fillers that are well formed, and whether there was anything else. */
+function readStorage() {
+    try {
+        const stored = JSON.parse(localStorage.getItem(STORAGE_KEY)) ?? { results: [], fillers: [] };
+        const results = stored.results.filter(isResult), fillers = stored.fillers.filter(isEntry);
+        return { results, fillers, isDamaged: results.length < stored.results.length || fillers.length < stored.fillers.length };
+    } catch (error) {
+        return { results: [], fillers: [], isDamaged: error.name !== 'SecurityError' }; // #write reports a blocked storage
+    }
+}
+
 export class Results {
     #unsaved; // the state, while the storage does not accept it
-    /** Why the results are not stored, or ''. */
+    /** What is wrong with the storage as of its latest use, or ''. */
     problem = '';
 
-    /** The storage is read for every use, because another tab may have added to it. */
+    /** The storage is read for every use, because another tab may have changed it. */
     #read() {
-        try {
-            const { results, fillers } = this.#unsaved ?? JSON.parse(localStorage.getItem(STORAGE_KEY)) ?? { results: [], fillers: [] };
-            return { results: new Map(results.map((result) => [keyOf(result), result])), fillers: [...fillers] };
-        } catch (error) {
-            this.problem = `The results in this browser cannot be read: ${error.message}`;
-            return { results: new Map(), fillers: [] };
-        }
+        const { results, fillers, isDamaged } = this.#unsaved ?? readStorage();
+        if (!this.#unsaved) this.problem = isDamaged ? DAMAGED : '';
+        return { results: new Map(results.map((result) => [keyOf(result), result])), fillers };
     }
 
     #write({ results, fillers }) {
@@ -66,8 +77,9 @@ export class Results {
             if (!entry) continue; // a table that is too large leaves out the smallest gains
             unused.delete(entry);
             const result = { cols, k, ns, gain, entry }, earlier = results.get(keyOf(result));
-            // An equal time is the same measurement, whose range narrows as the grid gets finer.
-            results.set(keyOf(result), { ...(earlier?.ns < ns ? earlier : result), isOnGrid: true });
+            // An equal time is the same measurement, whose range narrows as the grid gets finer. A time of other kernels is out of date.
+            const isEarlierBetter = earlier?.ns < ns && earlier.entry.kernel_hash === entry.kernel_hash;
+            results.set(keyOf(result), { ...(isEarlierBetter ? earlier : result), isOnGrid: true });
         }
         this.#write({ results, fillers: unused.size > 0 ? [...unused] : fillers });
     }
@@ -77,10 +89,13 @@ export class Results {
      * was busier meanwhile, and the gains add up. `before` is all() as of the call's start.
      */
     addCall({ cols, k }, entry, before) {
-        const state = this.#read(), key = keyOf({ entry, cols, k }), beaten = before.find((result) => keyOf(result) === key);
+        const state = this.#read(), key = keyOf({ entry, cols, k });
+        const beaten = before.find((result) => keyOf(result) === key && result.entry.kernel_hash === entry.kernel_hash);
         const gain = entry.gain + (beaten?.gain ?? 0);
+        // The time must be below the beaten one, or a resumed grid would bring that plan back.
+        const ns = Math.min(Math.exp(entry.mean_log_ns), (beaten?.ns ?? Infinity) / Math.exp(entry.gain));
         state.results.delete(key); // the latest call comes last, and so wins for the shapes around it
-        state.results.set(key, { cols, k, ns: Math.exp(entry.mean_log_ns), gain, entry: { ...entry, gain }, isOnGrid: beaten?.isOnGrid });
+        state.results.set(key, { cols, k, ns, gain, entry: { ...entry, gain }, isOnGrid: beaten?.isOnGrid });
         this.#write(state);
     }
 
