@@ -102,6 +102,25 @@ test('the canvas shows every channel of a sound, at its place on the frequency s
     assert.ok(Math.abs(hertzAtLabel - 3000) < 32, `${hertzAtLabel}`);
 }));
 
+test('the canvas draws on the CPU while the GPU still compiles', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/canvas/', 'GPUDevice.prototype.createComputePipelineAsync = () => new Promise(() => (globalThis.isCompiling = true))');
+    await tab.until('globalThis.isCompiling');
+    await tab.evaluate(`Object.assign(${at('device')}, { value: 'cpu' }).dispatchEvent(new Event('change'))`);
+    await says(tab, 'caption', /The CPU computed/);
+}, { seconds: 120 }));
+
+test('after Back, the canvas shows the text that is in its field', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/canvas/', `${NO_WEBGPU}; addEventListener('unload', () => {})`); // which keeps it out of the back/forward cache
+    await says(tab, 'caption', /computed/);
+    await tab.evaluate(`${at('text')}.select(); document.execCommand('insertText', false, 'hi')`);
+    await says(tab, 'axis', /^hi$/);
+    await tab.evaluate(`location.assign('/site/')`);
+    await tab.until(`location.pathname === '/site/' && document.readyState === 'complete'`);
+    await tab.evaluate('history.back()');
+    await tab.until(`document.readyState === 'complete' && /computed/.test(${at('caption')}?.textContent)`);
+    assert.equal(await tab.evaluate(`${at('axis')}.textContent`), await tab.evaluate(`${at('text')}.value`));
+}, { seconds: 120 }));
+
 test('a character of several code points is one note', () => {
     const characters = ['e\u0301', '\u{1f469}\u200d\u{1f52c}', '\u{1f1ef}\u{1f1f5}'], { labels, samples } = signalOfText(characters.join(''));
     assert.deepEqual([labels, samples.length], [characters, signalOfText('abc').samples.length]);

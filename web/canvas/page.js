@@ -9,6 +9,8 @@ const DEPTHS = 3;
 const element = (id) => document.getElementById(id), shape = [FRAMES, LENGTH];
 const report = (text) => (element('problem').textContent = text);
 let st, gpuPath, signal = signalOfText(element('text').value), latest = 0;
+/** Ends a drawing's wait for the GPU's compiler, which can take long. */
+let stopWaiting;
 
 const cpuPath = { name: 'The CPU', canvas: 'cpu', transform: async (data) => (await st.fft({ data, shape })).data,
     show: (fractal) => fractal.render(element('cpu')) };
@@ -51,7 +53,10 @@ async function drawWith(path) {
 
 async function draw() {
     try {
-        if (element('device').value === 'gpu') return await drawWith((gpuPath ??= await openGpuPath()));
+        if (element('device').value === 'gpu') {
+            const path = await Promise.race([(gpuPath ??= openGpuPath()), new Promise((resolve) => (stopWaiting = resolve))]);
+            return path && await drawWith(path);
+        }
     } catch (error) {
         Object.assign(element('device'), { value: 'cpu', disabled: true }).after(` (${error.message})`);
     }
@@ -66,6 +71,7 @@ let drawing = Promise.all([load(), init()]).then(([engine]) => {
 /** Drawings share their buffers, so each waits for the one before it. Of those that wait, only the latest runs. */
 function redraw() {
     const number = ++latest;
+    stopWaiting?.();
     drawing = drawing.then(() => st && number === latest && draw()).catch((error) => report(error.message));
 }
 
