@@ -38,6 +38,9 @@ test('the page searches, adds and removes, and keeps that across a reload', opti
     assert.match(await tab.evaluate(`document.querySelector('#found span').textContent`), /^bengal tiger$/i); // the opening query
     assert.deepEqual((await search(tab, 'Poodle'))[0], ['poodle', '1.00']); // so both languages compute the same vector
     assert.equal((await search(tab, 'hipopotamus'))[0][0], 'hippopotamus');
+    await tab.evaluate(`document.getElementById('query').form?.requestSubmit()`); // what Enter does: it must not add the typo
+    await idle(tab);
+    assert.equal((await search(tab, 'hipopotamus'))[0][0], 'hippopotamus');
     await search(tab, 'größer quokka');
     await click(tab, '#add');
     await status(tab, '1,181 names, saved in this browser.');

@@ -38,6 +38,14 @@ test('the mammals show the path from an animal to the root', options, () => with
     assert.ok(await tab.evaluate(`Object.keys(labels).length > 20`), 'its descendants are spread out');
 }, { seconds: 300 }));
 
+test('a part of a name finds a mammal with a word that begins so', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/mammals/', 'requestAnimationFrame = () => {}');
+    await tab.until(`!${at('find')}.disabled`);
+    const find = (text) => tab.evaluate(`Object.assign(${at('find')}, { value: '${text}' }).dispatchEvent(new Event('change')); ${at('chosen')}.value`);
+    assert.match(await find('tigr'), /^tigress,/); // and not "plantigrade mammal"
+    assert.match(await find('potamus'), /^hippopotamus,/);
+}, { seconds: 120 }));
+
 test('the image search shows the chosen image beside its neighbors', options, (t) => withTabs(async ({ open }) => {
     const tab = await open('/site/pictures/');
     await tab.until(`${at('said')}.value !== '…'`);

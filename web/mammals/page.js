@@ -136,7 +136,7 @@ canvas.onkeydown = (event) => {
 element('animals').append(...[...names].sort().map((name) => new Option(name)));
 element('find').onchange = ({ target: { value } }) => {
     const wanted = value.trim().toLowerCase(), first = (fits) => disk.order.find((node) => fits(names[node].toLowerCase()));
-    const found = first((name) => name === wanted) ?? first((name) => name.includes(wanted));
+    const found = first((name) => name === wanted) ?? first((name) => ` ${name}`.includes(` ${wanted}`)) ?? first((name) => name.includes(wanted));
     if (found === undefined) element('chosen').value = `No mammal here is called "${value}".`;
     choose(found);
 };

@@ -99,9 +99,8 @@ function search() {
 }
 
 element('query').oninput = search;
-element('form').onsubmit = (event) => {
+element('add').onclick = () => {
     const name = typedName();
-    event.preventDefault();
     act(async () => {
         await change((changed) => changed.add(embed(name), { ids: name, replace: true }));
         search();
