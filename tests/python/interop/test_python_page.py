@@ -38,6 +38,7 @@ def test_the_page_prints_what_it_says(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("name", ["embedding", "nearest", "planning", "sampling", "sketch"])
 def test_the_pages_of_single_topics(name):
+    pytest.importorskip({"nearest": "scipy", "sketch": "pandas"}.get(name, "numpy"))
     blocks = page_examples(name)
     assert len(blocks) >= 1
     assert run_examples(blocks, flags=OPTIONS).failed == 0
