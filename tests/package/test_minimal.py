@@ -66,7 +66,7 @@ def test_a_cpu_without_the_instruction_set_gets_an_error(tmp_path):
 
 
 def test_only_the_functions_of_ml_are_undefined():
-    exported = set(re.findall(r" (st_\w+)@", run(["nm", "-D", "--defined-only", BUILD / "libspiraltorch.so"])))
+    exported = set(re.findall(r" T (st_\w+)", run(["nm", "-D", "--defined-only", BUILD / "libspiraltorch.so"])))
     for header in "causal complex_tensor conjugate_gradient dispatch fft gpu index learn nearest sample sparse tensor wgpu".split():
         declared = set(re.findall(r"^ST_API [^(]*\b(st_\w+)\(", (ROOT / f"include/spiraltorch/{header}.h").read_text("utf-8"), re.M))
         assert declared and declared <= exported, header
