@@ -259,7 +259,8 @@ INLINE exp_parts split_exp(double x) {
 
 /* Accurate to 1 ulp. The scaling by 2^n takes two steps, because n ranges from -1076 to 1024. */
 INLINE double exp_f64(double x) {
-    const double capped = x > 710 ? 710 : x, above_zero = x < -746 ? 0 : capped; /* masked scores would underflow too */
+    const double capped = x > 710 ? 710 : x;
+    const double above_zero = x < -746 ? 0 : capped; /* masked scores would underflow too */
     const exp_parts e = split_exp(fabs(x) < NEGLIGIBLE_F64 ? 0 : above_zero);
     const double sum = 1 + e.high, rounding_error = (1 - sum) + e.high;
     const uint64_t exponents = e.n + 1023 + 1023, first = exponents / 2;
@@ -269,7 +270,8 @@ INLINE double exp_f64(double x) {
 
 /* Accurate to 2 ulp. It computes half of the result, because 2^1024 is not a double. */
 INLINE double expm1_f64(double x) {
-    const double capped = x > 710 ? 710 : x, within = x < -40 ? -40 : capped;
+    const double capped = x > 710 ? 710 : x;
+    const double within = x < -40 ? -40 : capped;
     const exp_parts e = split_exp(fabs(x) < NEGLIGIBLE_F64 ? 0 : within);
     const double half_power = of_long_bits((e.n + 1022) << 52);
     const double result = 2 * fma(half_power, e.low, fma(half_power, e.high, half_power - 0.5));
@@ -288,7 +290,8 @@ INLINE double tanh_f64(double x) {
  */
 INLINE double corrected_log(double x, double correction) {
     const uint64_t root_half = 0x3fe6a09e667f3bcd, mantissa = 0xfffffffffffff, bias = (uint64_t)1024 << 52;
-    const double lift = x < 0x1p-1022 ? 0x1p54 : 1, offset = x < 0x1p-1022 ? 0x1p52 + 1024 + 54 : 0x1p52 + 1024;
+    const double lift = x < 0x1p-1022 ? 0x1p54 : 1;
+    const double offset = x < 0x1p-1022 ? 0x1p52 + 1024 + 54 : 0x1p52 + 1024;
     const uint64_t above = long_bits_of(x * lift) - root_half;
     const double n = of_long_bits((above + bias) >> 52 | long_bits_of(0x1p52)) - offset;
     const double f = of_long_bits((above & mantissa) + root_half) - 1, h = f * f / 2, s = f / (2 + f), q = s * s, p = q * q;
@@ -296,7 +299,8 @@ INLINE double corrected_log(double x, double correction) {
     const double odd = fma(p, fma(p, fma(p, fma(p, 2.0 / 21, 2.0 / 17), 2.0 / 13), 2.0 / 9), 2.0 / 5);
     const double small = fma(s, fma(q, fma(q, odd, even), h), fma(n, LN2_REST_F64, correction));
     const double result = fma(n, LN2_F64, f + (small - h));
-    const double of_positive = x < INFINITY ? result : x, of_others = x == 0 ? -INFINITY : NAN;
+    const double of_positive = x < INFINITY ? result : x;
+    const double of_others = x == 0 ? -INFINITY : NAN;
     return x > 0 ? of_positive : of_others;
 }
 
