@@ -154,6 +154,7 @@ def test_every_public_function_is_tested_or_an_exception():
     public = {name for name in st.__all__ if is_function(getattr(st, name))}
     listed = {*CALLS, *TESTED_BELOW, *" ".join(EXCEPTIONS.values()).split()}
     assert public - listed == set()
+    need("dask")
     assert set(need("spiraltorch.dask").__all__) == {"median", "quantile", "topk", "nlargest", "nsmallest"}
 
 
@@ -415,7 +416,7 @@ def test_merge_refuses_ascending_parts_without_largest(dtype):
 
 
 def ascending_selections(x, k):
-    """Return the k smallest of a vector of small whole numbers, by each function that finds them."""
+    """Return the k smallest of a vector of small integers, by each function that finds them."""
     points = x.reshape(-1, 1)
     return [st.bottomk(x, k), st.topk(x, k, largest=False, sorted=False), st.top_k(x, k, mode="smallest"), st.rank_window(x, 0, k),
             st.bottomk(pd.Series(x), k), st.bottomk(x.astype("m8[s]"), k), st.bottomk(st.tensor(x), k),
