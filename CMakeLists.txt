@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 cmake_minimum_required(VERSION 3.22...3.25)
-project(spiraltorch VERSION 0.11.0 LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
+project(spiraltorch VERSION 0.12.0 LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
 
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
