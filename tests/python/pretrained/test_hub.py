@@ -246,27 +246,56 @@ def test_a_model_without_pooling_files_embeds_offline(server, go_offline, eviden
 
 
 @pytest.mark.filterwarnings("ignore:.*is not cached")
-@pytest.mark.parametrize("left_out", ["modules.json", "sentence_bert_config.json", "config_sentence_transformers.json"])
+@pytest.mark.parametrize("left_out", ["modules.json", "sentence_bert_config.json", "config_sentence_transformers.json",
+                                      "tokenizer_config.json", POOLING])
 def test_the_listing_shows_a_partial_download(server, go_offline, left_out):
-    server.commits[OLD] = {".gitattributes": b"*", **server.commits[OLD]}
+    server.commits[OLD] = {".gitattributes": b"*", "tokenizer_config.json": b"{}", **server.commits[OLD]}
+    if left_out == POOLING:
+        del server.commits[OLD]["modules.json"]  # so that only the listing tells of the file
     download(server, [file for file in server.commits[OLD] if file != left_out], has_listing=True)
     go_offline()
     with pytest.raises(ConnectionError, match=left_out):
         st.models.load(NAME).embed([[1, 2]])
 
 
-@pytest.mark.filterwarnings("ignore:.*is not cached")
-@pytest.mark.parametrize("left_out", ["sentence_bert_config.json", "config_sentence_transformers.json"])
-def test_a_cross_encoder_does_not_guess_its_settings(server, go_offline, left_out):
+def add_head(server, **config):
     weights, head = io.BytesIO(), {"pooler.dense": st.nn.Linear(8, 8), "classifier": st.nn.Linear(8, 1)}
     state = {f"{layer}.{name}": weight for layer in head for name, weight in head[layer].state_dict().items()}
     st.save({**st.models.Bert(CONFIG).state_dict(), **state}, weights, format="safetensors")
     server.commits[OLD]["model.safetensors"] = weights.getvalue()
-    server.commits[OLD]["config.json"] = json.dumps({**CONFIG, "architectures": ["BertForSequenceClassification"]}).encode()
-    download(server, [file for file in server.commits[OLD] if file != left_out], has_listing=True)
+    server.commits[OLD]["config.json"] = json.dumps({**CONFIG, "architectures": ["BertForSequenceClassification"], **config}).encode()
+    server.commits[OLD]["tokenizer_config.json"] = b"{}"
+
+
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("has_listing", [True, False])
+@pytest.mark.parametrize("left_out", ["sentence_bert_config.json", "config_sentence_transformers.json", "tokenizer_config.json"])
+def test_a_cross_encoder_does_not_guess_its_settings(server, go_offline, left_out, has_listing):
+    add_head(server)
+    download(server, [file for file in server.commits[OLD] if file != left_out], has_listing)
     go_offline()
+    model = st.models.load(NAME)
     with pytest.raises(ConnectionError, match=f"^rerank: .*{left_out}"):
-        st.models.load(NAME).rerank("query", ["document"])
+        model.rerank("query", ["document"])
+
+    is_refused = has_listing or left_out == "tokenizer_config.json"  # transformers asks for no other of these files
+    with pytest.raises(ConnectionError, match=f"^classify: .*{left_out}") if is_refused else contextlib.nullcontext():
+        assert model.classify([[1, 2]]).shape == (1, 1)
+
+
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("config", [{"sbert_ce_default_activation_function": "Identity"}, {}], ids=["activation", "no modules"])
+def test_a_cross_encoder_need_not_guess_what_the_cache_settles(server, go_offline, config):
+    pytest.importorskip("tokenizers", reason="tokenizers is not installed")
+    add_head(server, **config)
+    files = server.commits[OLD] = {name: server.commits[OLD][name] for name in [*PLAIN, "tokenizer_config.json"]}
+    files["vocab.txt"] = b"[PAD]\n[UNK]\n[CLS]\n[SEP]\n[MASK]\ncat"
+    download(server, files, has_listing=False)
+    if not config:
+        with pytest.raises(hub.utils.EntryNotFoundError):
+            hub.hf_hub_download(NAME, "modules.json")
+    go_offline()
+    assert st.models.load(NAME).rerank("cat", ["cat"]).shape == (1,)
 
 
 @pytest.mark.parametrize("has_base", [True, False])
@@ -308,11 +337,49 @@ def test_a_cached_bin_file_is_used_only_until_the_shards_are_reachable(server):
     assert st.models.load(NAME).embeddings.LayerNorm.weight.all()
 
 
-def fill_decoder_cache_as_0_3_0(server, family):
-    """Request the files that 0.3.0 read."""
+def serve_decoder(server, family):
     config, weights = {**CONFIG, "model_type": family, "n_embd": 8, "n_head": 2, "n_layer": 1}, io.BytesIO()
     st.save((st.models.GPT2 if family == "gpt2" else st.models.Llama)(config).state_dict(), weights, format="safetensors")
     server.commits[OLD] = {"config.json": json.dumps(config).encode(), "model.safetensors": weights.getvalue(), "tokenizer.json": b"{}"}
+
+
+def use_decoder(use):
+    model, messages = st.models.load(NAME), [{"role": "user", "content": "Hello"}]
+    assert model([[1, 2]]).shape == (1, 2, 10)
+    return {"generate": lambda: model.generate([1, 2], 3), "tokenizer": lambda: model.generate("Hello", 3),
+            "chat": lambda: model.chat_prompt(messages), "tools": lambda: model.chat_prompt(messages, {"tools": []})}[use]()
+
+
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("use, left_out, has_listing", [
+    ("generate", "generation_config.json", True), ("generate", "generation_config.json", False),
+    ("tokenizer", "tokenizer_config.json", True), ("tokenizer", "tokenizer_config.json", False), ("chat", "tokenizer_config.json", False),
+    ("tokenizer", "special_tokens_map.json", True), ("tokenizer", "added_tokens.json", True),
+    ("chat", "chat_template.jinja", True), ("tools", "additional_chat_templates/tool_use.jinja", True)])
+def test_a_decoder_does_not_guess_its_settings(server, go_offline, use, left_out, has_listing):
+    serve_decoder(server, "llama")
+    server.commits[OLD] |= {"generation_config.json": b"{}", "tokenizer_config.json": b'{"chat_template": "old"}', left_out: b"{}"}
+    download(server, [file for file in server.commits[OLD] if file != left_out], has_listing)
+    go_offline()
+    with pytest.raises(ConnectionError, match=f"^{use}: .*{left_out}.*once online, or pass its folder"):
+        use_decoder(use)
+    if use != "generate":
+        assert use_decoder("generate")[:2] == [1, 2]
+
+
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("is_mirror", [False, True])
+def test_one_load_online_ends_the_guess_of_a_decoder(server, go_offline, is_mirror):
+    server.is_mirror = is_mirror
+    serve_decoder(server, "llama")
+    st.models.load(NAME)
+    go_offline()
+    assert use_decoder("generate")[:2] == [1, 2]
+
+
+def fill_decoder_cache_as_0_3_0(server, family):
+    """Request the files that 0.3.0 read."""
+    serve_decoder(server, family)
     for file in [*server.commits[OLD], "tokenizer_config.json", "chat_template.jinja", *["generation_config.json"] * (family != "gpt2")]:
         with contextlib.suppress(hub.utils.EntryNotFoundError):
             hub.hf_hub_download(NAME, file)
@@ -323,7 +390,7 @@ def fill_decoder_cache_as_0_3_0(server, family):
 def test_a_decoder_that_0_3_0_cached_loads_offline(server, go_offline, family):
     fill_decoder_cache_as_0_3_0(server, family)
     go_offline()
-    assert st.models.load(NAME)([[1, 2]]).shape == (1, 2, 10)
+    assert use_decoder("generate")[:2] == [1, 2]
 
 
 @pytest.mark.filterwarnings("error::UserWarning")

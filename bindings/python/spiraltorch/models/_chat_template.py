@@ -11,13 +11,13 @@ from typing import Any, Mapping, NoReturn
 
 from ._source import Source, package
 
-_FILES = {"default": "chat_template.jinja", "tool_use": "additional_chat_templates/tool_use.jinja"}
+FILES = {"default": "chat_template.jinja", "tool_use": "additional_chat_templates/tool_use.jinja"}
 _GENERATION_TAG = re.compile(r"(\{%[-+]?\s*)(end)?generation(\s*[-+]?%\})")  # only marks the assistant's tokens for training
 
 
 def read_templates(source: Source, config: Mapping[str, Any]) -> dict[str, str]:
     """Return a model's templates "default" and "tool_use", if it has them. Their files override `config`, its tokenizer_config.json."""
-    paths = {name: source.path(file, is_needed=False, warns=False) for name, file in _FILES.items()}
+    paths = {name: source.path(file, is_needed=False, warns=False) for name, file in FILES.items()}
     stored = config.get("chat_template") if paths["default"] is None else None
     if isinstance(stored, list):
         stored = {str(entry.get("name")): entry.get("template") for entry in stored if isinstance(entry, dict)}

@@ -48,15 +48,12 @@ def applies_to_rerank(unsupported: str) -> bool:
     return unsupported.partition("=")[0] in _RERANK_SETTINGS
 
 
-def files_of_rerank(files: Sequence[str]) -> list[str]:
-    """Those of SentenceSettings.uncached that have settings of a cross-encoder, such as its activation."""
-    return [file for file in files if file in (_TRANSFORMER, _MODEL)]
-
-
 class SentenceSettings:
     """The settings of one model. See Encoder for their meaning; max_tokens is None if no file sets a limit.
 
     uncached: the files that the embeddings depend on, but that neither the cache nor the hub has delivered.
+    missing: those of them that the model is known to have, and that also affect its classification head.
+    unsettled: the same, and those that it may have, unless it is known to have no modules.json.
     """
 
     def __init__(self, source: Source) -> None:
@@ -66,7 +63,10 @@ class SentenceSettings:
         self._read_pooling(*self._read_modules(source))
         self._read_transformer(source.json(_TRANSFORMER, is_needed=False))
         self._read_model(source.json(_MODEL, is_needed=False))
-        self.uncached += [file for file in (_TRANSFORMER, _MODEL) if source.unavailable.get(file)]
+        self.missing = source.missing(_TRANSFORMER, _MODEL)
+        self.uncached += self.missing
+        may_have_modules = _MODULES in source.unavailable or source.path(_MODULES, is_needed=False, warns=False) is not None
+        self.unsettled = source.missing(_TRANSFORMER, _MODEL, or_unknown=may_have_modules)
 
     def _reject(self, file: str, name: str, value: object) -> None:
         self.unsupported.append(f"{name}={value!r:.100} in {file}")
@@ -94,7 +94,10 @@ class SentenceSettings:
         names = [_class_name(each) for each in modules]
         self.other_steps = [name for name in names if name not in ("Transformer", "Pooling", "Normalize")]
         if "Pooling" not in names:
-            return "1_Pooling/config.json", source.json("1_Pooling/config.json", is_needed=False)
+            file = "1_Pooling/config.json"
+            config = source.json(file, is_needed=False)
+            self.uncached += source.missing(file)
+            return file, config
         if names[:2] != ["Transformer", "Pooling"] or {"Transformer", "Pooling"} & set(names[2:]):
             self._reject(_MODULES, "order", names)
         elif modules[0].get("path"):

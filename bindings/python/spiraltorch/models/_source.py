@@ -97,6 +97,10 @@ class Source:
             self._skipped.add(file)
         return path
 
+    def missing(self, *files: str, or_unknown: bool = False) -> list[str]:
+        """Those of the files that `path` skipped although the model has them. With `or_unknown`, also those that it may have."""
+        return [file for file in files if file in self.unavailable and (or_unknown or self.unavailable[file])]
+
     def json(self, file: str, is_needed: bool = True, kind: type = dict, warns: bool = True) -> typing.Any:
         path = self.path(file, is_needed, warns)
         if path is None and is_needed:

@@ -29,6 +29,7 @@ class TextModel(Family):
     _tokenizer_options: typing.Mapping[str, typing.Any] = {}
     _st_invalid_settings: typing.Sequence[str] = ()  # of the tokenizer
     _st_reads_wordpieces = False  # whether a vocab.txt can replace tokenizer.json
+    _st_missing_files: typing.Mapping[str, typing.Sequence[str]] = {}  # for each use, the files of settings that an offline load lacked
 
     @property
     def _st_vocabulary(self) -> int:
@@ -40,6 +41,11 @@ class TextModel(Family):
         settings = TokenizerSettings(source, self.config, self._st_vocabulary, self._st_reads_wordpieces, warns)
         self._tokenizer_file, self._tokenizer_options, self._st_invalid_settings = settings.file, settings.options, settings.invalid
         return settings
+
+    def _st_check_files(self, use: str) -> None:
+        if files := self._st_missing_files.get(use):
+            raise ConnectionError(f"{use}: the results depend on the model's {files[0]}, which is not cached, and huggingface.co did not "
+                                  "deliver it; load the model once online, or pass its folder to load")
 
     def _st_encoding(self, *texts: str, **options: bool) -> typing.Any:
         """The tokenizer's encoding of a text or a pair."""
@@ -53,11 +59,13 @@ class TextModel(Family):
     def tokenizer(self) -> typing.Any:
         """The tokenizer from the model's tokenizer.json and its settings, with padding and truncation disabled. You may assign another one.
 
-        Raises FileNotFoundError if the model has no tokenizer.json, and ValueError if that or a setting is invalid.
+        Raises FileNotFoundError if the model has no tokenizer.json, and ValueError if that or a setting is invalid. Raises
+        ConnectionError if the model was loaded offline from a cache that lacks those settings.
         """
         if self._tokenizer is None:
             if self._tokenizer_file is None:
                 raise FileNotFoundError("the model has no tokenizer.json; give lists of tokens, or assign to model.tokenizer")
+            self._st_check_files("tokenizer")
             if self._st_invalid_settings:
                 raise ValueError(f"the model's tokenizer has {self._st_invalid_settings[0]}; expected true or false")
             self._tokenizer = read_tokenizer(self._tokenizer_file, self._tokenizer_options)

@@ -93,6 +93,7 @@ class TokenizerSettings:
     has_token_types: whether the model gets token types, or None if the files do not say.
     truncation_side, padding_side: "left" or "right", unless a file has something else.
     invalid: a description of each setting that has no valid value.
+    missing: the files with settings that the model is known to have, but that neither the cache nor the hub has delivered.
     """
 
     def __init__(self, source: Source, model_config: Mapping[str, Any], id_count: int, reads_wordpieces: bool, warns: bool) -> None:
@@ -117,6 +118,7 @@ class TokenizerSettings:
             is_wordpiece = is_vocabulary or _wordpiece_unknown(text) is not None
             if self._class.processor is not None and is_wordpiece != (self._class.scheme == "wordpiece"):
                 self._class = classes.TokenizerClass()  # its default tokens belong to another vocabulary
+        self.missing = source.missing("tokenizer_config.json")
         self._read_tokens(source)
         with contextlib.suppress(*_DAMAGE):
             self._adapt(self._convert_vocabulary(text) if is_vocabulary else text, id_count)
@@ -155,6 +157,7 @@ class TokenizerSettings:
             self._overrides = []
             ids = source.json("added_tokens.json", is_needed=False, warns=False)
             added = sorted((text for text in ids if isinstance(ids[text], int)), key=ids.get)
+            self.missing += source.missing("special_tokens_map.json", "added_tokens.json")
 
         named = {**dict.fromkeys(_STANDARD_ROLES), **self._class.tokens, **named}
         self.named = {role: text for role, entry in named.items() if (text := token_text(entry)) is not None}

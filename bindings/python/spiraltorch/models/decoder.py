@@ -173,11 +173,16 @@ class Decoder(WithAdaptiveChildren, TextModel):
         self.chat_template = self._st_named_templates.get("default")
         self._special_tokens = tokenizer.named
 
-        warns = self.config.get("model_type") != "gpt2"  # a stored cache of GPT-2 may lack this file
-        ends = source.json("generation_config.json", is_needed=False, warns=warns).get("eos_token_id")
+        expects_files = self.config.get("model_type") != "gpt2"  # a stored cache of GPT-2 may lack them, and config.json has its end token
+        ends = source.json("generation_config.json", is_needed=False, warns=expects_files).get("eos_token_id")
         ends = ends if isinstance(ends, list) else [ends]
         ends += [token for text, token in tokenizer.ids.items() if text == tokenizer.named.get("eos_token")]
         self.end_tokens = list(dict.fromkeys(token for token in ends if isinstance(token, int)))
+
+        of_texts = tokenizer.missing + source.missing("tokenizer_config.json", or_unknown=expects_files)
+        self._st_missing_files = {"tokenizer": of_texts, "generate": source.missing("generation_config.json", or_unknown=expects_files),
+                                  "chat": source.missing(_chat_template.FILES["default"]) + of_texts,
+                                  "tools": source.missing(_chat_template.FILES["tool_use"])}
 
     def forward(self, input_ids: ArrayLike, cache: Cache | None = None) -> Tensor:
         """Return next-token logits, (batch, sequence, vocabulary), for input_ids of shape (batch, sequence).
@@ -203,7 +208,8 @@ class Decoder(WithAdaptiveChildren, TextModel):
 
         A string in the result is a ``Reply``, whose ``finish_reason`` is "stop" or "length".
 
-        Raises ValueError if a prompt and the new tokens exceed the context length.
+        Raises ValueError if a prompt and the new tokens exceed the context length, and ConnectionError if the model was loaded offline
+        from a cache that lacks a file with its settings.
         """
         if not isinstance(text, str):
             text = _listed(text)
@@ -255,8 +261,11 @@ class Decoder(WithAdaptiveChildren, TextModel):
         Raises ValueError if the model has no template, or if that rejects the messages.
         """
         template, variables = self.chat_template, variables or {}
-        if variables.get("tools") is not None and template == self._st_named_templates.get("default"):
-            template = self._st_named_templates.get("tool_use", template)
+        if template == self._st_named_templates.get("default"):
+            self._st_check_files("chat")
+            if variables.get("tools") is not None:
+                self._st_check_files("tools")
+                template = self._st_named_templates.get("tool_use", template)
         if template is None:
             scope = " for calls without tools" if "tool_use" in self._st_named_templates else ""
             raise ValueError(f"chat: the model has no chat template{scope}; use generate or stream, or assign to model.chat_template")
@@ -271,6 +280,7 @@ class Decoder(WithAdaptiveChildren, TextModel):
         return list(text) or [self.config.count("bos_token_id", self._st_default_marker or 0, 1 << 24, 0)]
 
     def _st_check(self, prompts: Sequence[list[int]], count: int, options: Mapping[str, Any]) -> None:
+        self._st_check_files("generate")
         if not hasattr(count, "__index__"):
             raise TypeError(f"tokens: is {count!r:.40}; expected an integer")
         if count < 0:

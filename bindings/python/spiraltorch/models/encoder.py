@@ -16,7 +16,7 @@ from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ..nn._state_dict import MissingAndUnexpected, WithOptionalChildren
 from ..nn.activations import Dropout
-from ._sentence_settings import SentenceSettings, applies_to_rerank, files_of_rerank
+from ._sentence_settings import SentenceSettings, applies_to_rerank
 from ._source import Source
 from ._text_models import TextModel, attend_by_heads, tokens_of
 from ._tokenization import encode_start, lowercased, well_formed
@@ -81,12 +81,6 @@ def _listed(name: str, items: object, allows_mapping: bool = False) -> list[Any]
     return list(items)
 
 
-def _refuse_uncached(method: str, files: Sequence[str]) -> None:
-    if files:
-        raise ConnectionError(f"{method}: the results depend on the model's {files[0]}, which is not cached, and huggingface.co did not "
-                              "deliver it; load the model once online, or pass its folder to load")
-
-
 class Encoder(WithOptionalChildren, TextModel):
     """A bidirectional transformer, which computes one vector per token. Threads may share one.
 
@@ -114,7 +108,6 @@ class Encoder(WithOptionalChildren, TextModel):
     unsupported_settings: Sequence[str] = ()
     labels: Sequence[str] = ()
     _score_activation: str | None = None
-    _st_uncached: Sequence[str] = ()  # see SentenceSettings
 
     embeddings: Any
     _st_prefix = ""  # of the encoder's weights in a checkpoint with a head
@@ -196,7 +189,19 @@ class Encoder(WithOptionalChildren, TextModel):
         self.prompt, self.prompts, self.include_prompt = settings.prompt, settings.prompts, settings.include_prompt
         self.pooling, self.truncate_dim = settings.pooling, settings.truncate_dim
         self.other_steps, self.unsupported_settings = settings.other_steps, settings.unsupported
-        self._score_activation, self._st_uncached = settings.score_activation, settings.uncached
+        self._score_activation = settings.score_activation
+
+        # A cross-encoder that names its activation in config.json was saved without the files of sentence-transformers.
+        of_scores = settings.missing if self._st_configured_activation() else settings.unsettled
+        of_texts = source.missing("tokenizer_config.json", or_unknown=True)
+        self._st_missing_files = {"tokenizer": tokenizer.missing, "embed": settings.uncached + source.missing("tokenizer_config.json"),
+                                  "classify": settings.missing + of_texts, "rerank": of_scores + of_texts}
+
+    def _st_configured_activation(self) -> object:
+        """The activation of a cross-encoder's scores according to config.json, or None."""
+        nested = self.config.get("sentence_transformers")
+        named = nested.get("activation_fn") if isinstance(nested, dict) else None
+        return named or self.config.get("sbert_ce_default_activation_function")
 
     # ---- tensors ----
 
@@ -284,11 +289,13 @@ class Encoder(WithOptionalChildren, TextModel):
         A text is a string, a pair of strings, or a list of token ids. The probabilities are a softmax, or sigmoids if there is one label or
         the model is for multi-label classification. A regression model gives its raw outputs.
 
-        Raises ValueError if the model has no classification head.
+        Raises ValueError if the model has no classification head, and ConnectionError if it was loaded offline from a cache that lacks a
+        file with its settings.
         """
         if isinstance(texts, str):
             return self.classify([texts], progress=progress)[0]
         self._st_check_head("classify")
+        self._st_check_files("classify")
         self._st_check_inputs("classify", [])
         inputs = [self._st_pair(*text) if isinstance(text, (tuple, list)) and [isinstance(part, str) for part in text] == [True, True]
                   else self._st_single("texts", number, text, "") for number, text in enumerate(_listed("texts", texts))]
@@ -308,13 +315,11 @@ class Encoder(WithOptionalChildren, TextModel):
         """
         self._st_check_head("rerank")
         self._st_check_steps("rerank")
-        _refuse_uncached("rerank", files_of_rerank(self._st_uncached))
+        self._st_check_files("rerank")
         self._st_check_inputs("rerank", list(filter(applies_to_rerank, self.unsupported_settings)))
         if len(self.labels) != 1:
             raise ValueError(f"rerank: the model has {len(self.labels)} labels instead of one score; use classify with pairs of texts")
-        nested = self.config.get("sentence_transformers")
-        activation = str(self._score_activation or (nested.get("activation_fn") if isinstance(nested, dict) else None)
-                         or self.config.get("sbert_ce_default_activation_function") or "Sigmoid").rpartition(".")[2]
+        activation = str(self._score_activation or self._st_configured_activation() or "Sigmoid").rpartition(".")[2]
         if activation not in ("Identity", "Sigmoid"):
             raise ValueError(f"rerank: the model's activation is {activation!r:.60}; only Identity and Sigmoid are supported")
         if not isinstance(query, str):
@@ -343,7 +348,7 @@ class Encoder(WithOptionalChildren, TextModel):
 
     def _st_check_settings(self) -> None:
         self._st_check_steps("embed")
-        _refuse_uncached("embed", self._st_uncached)
+        self._st_check_files("embed")
         self._st_check_inputs("embed", self.unsupported_settings)
         if not set(str(self.pooling).split(" and ")) <= set(_POOLINGS):
             raise ValueError(f"pooling: the model has {self.pooling!r}; the supported pooling modes are {', '.join(_POOLINGS)}")
