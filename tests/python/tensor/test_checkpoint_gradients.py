@@ -287,6 +287,18 @@ def test_rounding_is_silent_also_where_terms_cancel():
     assert x.grad.tolist() == [1] * 4
 
 
+def test_the_warning_names_the_way_out_for_the_variable_of_a_loop():
+    x = st.ones(1, requires_grad=True)
+    closed = passed = x
+    for scale in (2.0, 3.0):
+        closed = checkpoint(lambda x: x * scale, closed)  # noqa: B023
+        passed = checkpoint(st.mul, passed, scale)
+
+    with pytest.warns(st.GradientWarning, match="that of a loop, as an argument"):
+        st.autograd.grad(closed, x)
+    assert st.autograd.grad(passed, x)[0].item() == 6
+
+
 def test_other_changes_between_the_calls():
     x, scale = st.ones(100, 64, requires_grad=True), st.ones(64)
     with pytest.raises(RuntimeError, match="preserve_rng_state"):
