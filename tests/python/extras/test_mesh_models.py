@@ -113,14 +113,22 @@ def test_sparse_messages_say_why_they_cannot_hold_a_statistic():
         Agent({"running_var": numpy.full(9, 1e9)}, 0, part=0.1)
 
 
-@pytest.mark.torch
-def test_a_write_between_forward_and_backward_is_detected(make):
-    torch = pytest.importorskip("torch")
-    weight = torch.ones(2, requires_grad=True)
+def test_a_write_between_forward_and_backward_is_detected(make, library):
+    weight = library.ones(2, requires_grad=True)
     agent, loss = make([weight], 0), (weight * weight).sum()
     agent.step()
-    with pytest.raises(RuntimeError, match="modified by an inplace operation"):
+    with pytest.raises(RuntimeError, match="modified by an inplace operation|in place"):
         loss.backward()
+
+
+@pytest.mark.parametrize("shared", ["source", "copy"])
+def test_an_update_crosses_between_a_copy_that_view_made_and_its_source(make, shared):
+    source = st.zeros(2, 2)
+    tensors = {"source": source, "copy": source.t().view(4)}
+    agents = pair(make, [[tensors[shared]], [st.full(tensors[shared].shape, 2.0)]])
+    exchange(*agents, times=2)
+    settle(*agents)
+    assert source.flatten().tolist() == tensors["copy"].tolist() == [1] * 4
 
 
 def test_rounding_to_16_bits_is_no_local_change(make):

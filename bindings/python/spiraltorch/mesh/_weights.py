@@ -48,6 +48,8 @@ def _view(tensor: typing.Any) -> typing.Any:
         return tensor
     if str(tensor.device) != "cpu" or _kind(tensor) not in ("float16", "float32", "float64"):
         return None
+    if hasattr(tensor, "_follow_source") and tensor._follow_source():  # a copy that ``view`` made: writes must also reach its source
+        return None
     view = tensor.detach().numpy()
     return view if view.flags.writeable and numpy.may_share_memory(view, tensor.detach().numpy()) else None
 
@@ -183,8 +185,9 @@ class Weights:
         shared = [(slot, tensor) for slot, tensor in zip(self.slots, tensors, strict=True) if slot.role != _FROZEN]
         for slot, tensor in shared:
             if slot.stage is None:
-                _mark_as_modified(tensor)
-            else:
+                _mark_as_modified(tensor)  # first, since it may be the source of a staged tensor
+        for slot, tensor in shared:
+            if slot.stage is not None:
                 _unstage(slot, tensor)
         for slot, tensor in shared:
             if slot.stage is not None:
@@ -226,6 +229,8 @@ def _mark_as_modified(tensor: typing.Any) -> None:
     """Tell autograd about a write through NumPy, so that a backward pass that needs the old values raises."""
     if isinstance(tensor, numpy.ndarray):
         return
-    library = _library(tensor)
-    with library.no_grad():
+    if hasattr(tensor, "_changed"):
+        tensor._changed()
+        return
+    with _library(tensor).no_grad():
         (tensor[:0] if tensor.shape else tensor).mul_(1)
