@@ -122,6 +122,24 @@ def test_a_replay_follows_its_tensors(device):
     assert runs == [1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 6, 6, 6]
 
 
+@pytest.mark.parametrize("body, between", [
+    ("x + flat", "y.add_(1)"), ("x + y.add_(1).sum()", "flat.sum()"), ("flat.add_(x)", "y.mul_(2)"), ("y.add_(1).sum() + flat", "None")])
+def test_a_replay_keeps_a_copy_that_view_made_in_step_with_its_source(device, body, between):
+    def run(wrap):
+        y = st.arange(6.0).view(3, 2).to(device) * 1
+        names = {"y": y, "flat": y.t().view(6)}
+        function, seen = counted(lambda x: eval(body, {**names, "x": x})), []
+        step = wrap(function)
+        for number in range(9):
+            seen.append(step(st.ones(6, device=device)).tolist())
+            if number > 4:
+                eval(between, names)
+        return function.runs, [*seen, y.tolist(), names["flat"].tolist()]
+
+    runs, results = run(Replay)
+    assert results == run(lambda function: function)[1] and runs <= 4
+
+
 def obstacles(device):
     counter, state, weight = itertools.count(), [st.zeros(3, device=device)], st.ones(3, device=device, requires_grad=True)
 

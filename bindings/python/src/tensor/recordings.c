@@ -24,6 +24,7 @@ static PyObject *begin_recording(PyObject *module, PyObject *arguments) {
     if (capsule == NULL) return st_recording_destroy(recording), NULL;
     PyCapsule_SetContext(capsule, Py_NewRef(module));
     state->live_values++;
+    state->replays++;
     return capsule;
 }
 
@@ -45,7 +46,9 @@ static PyObject *replay_recording(PyObject *module, PyObject *arguments) {
     st_recording *recording = PyCapsule_GetPointer(capsule, capsule_name);
     if (recording == NULL || st_py_begin(&call, st_py_state_of(module), 0, NULL, INT64_MAX) < 0) return NULL;
     const st_status status = st_recording_replay(recording, shift);
-    return st_py_end_with(&call, status == ST_E_STATE ? ST_OK : status) < 0 ? NULL : PyBool_FromLong(status == ST_OK);
+    const int outcome = st_py_end_with(&call, status == ST_E_STATE ? ST_OK : status);
+    call.state->replays++;
+    return outcome < 0 ? NULL : PyBool_FromLong(status == ST_OK);
 }
 
 static PyObject *upload(PyObject *module, PyObject *tensor) {

@@ -191,8 +191,8 @@ int st_py_write_elements(st_py_value *target, st_value *source, st_value *places
     if (is_recorded < 0) return -1;
     st_py_value *root = target->base != NULL ? target->base : target;
     st_value *const values[] = {root->value, target->value};
-    /* A recorded write keeps the GIL, so that other threads never see a superseded value. */
-    if (st_py_begin(&call, target->state, 2, values, is_recorded ? 0 : count) < 0) return -1;
+    /* A recorded write keeps the GIL, so that other threads never see a superseded value. So does one to a copy that `view` made. */
+    if (st_py_begin(&call, target->state, 2, values, is_recorded || target->link != NULL ? 0 : count) < 0) return -1;
     st_value *result = st_value_write(values[0], values[1], source, places);
     const st_status status = st_tape_status(call.tape);
     const int loses_hooks = is_recorded && root->hooks != NULL;

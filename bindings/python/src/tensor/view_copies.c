@@ -13,6 +13,9 @@
  * The link is a detached Value of the copy's memory, which knows the source. Each tensor on that memory refers to it: the copy, its views,
  * and aliases such as `data`. They never count as current, so each use passes through st_py_follow_source. Other tensors pay nothing for
  * that. The link is cut once nothing else holds the source.
+ *
+ * Each exchange copies all elements, so a write to a copy keeps the GIL. A GPU replay writes to memory without announcing it, so copies on
+ * a GPU read their sources again after one. They also do so after a recording has begun, which makes that read a part of its replays.
  */
 #include <stdlib.h>
 
@@ -26,6 +29,7 @@ struct st_py_source {
     st_py_value *copy; /* the result of `view`, which carries the gradient; borrowed, or NULL */
     /* The two memories when they last had the same elements. */
     st_storage_info of_source, of_copy;
+    uint64_t replays; /* state->replays at that time */
 };
 
 static st_storage_info storage_of(const st_py_value *object) { return st_py_storage_info(object->value); }
@@ -39,6 +43,7 @@ static struct st_py_source *source_of(const st_py_value *object) {
 static void note_exchange(const st_py_value *link) {
     link->source->of_source = storage_of(link->source->view);
     link->source->of_copy = storage_of(link);
+    link->source->replays = link->state->replays;
 }
 
 /* ---- making and cutting links ----------------------------------------------------------------------------------------- */
@@ -153,6 +158,7 @@ static int read_source(st_py_value *link, int is_checked) {
     st_py_value *view = link->source->view, *copy = link->source->copy;
     st_value *elements = st_py_current(view);
     if (elements == NULL) return -1;
+    const st_storage_info before = storage_of(view);
     const int is_derived = is_checked && copy != NULL && st_value_wants_gradient(elements) && !is_variable(copy->value);
 
     st_tape_set_recording(state->tape, is_derived);
@@ -170,7 +176,13 @@ static int read_source(st_py_value *link, int is_checked) {
         state->writes++;
     }
     note_exchange(link);
+    link->source->of_source = before; /* another thread's write may have ended meanwhile */
     return 0;
+}
+
+static int is_outdated(const struct st_py_source *source) {
+    const st_py_value *view = source->view;
+    return storage_of(view).written != source->of_source.written || (view->is_on_gpu && source->replays != view->state->replays);
 }
 
 int st_py_follow_source(st_py_value *object) {
@@ -183,8 +195,8 @@ int st_py_follow_source(st_py_value *object) {
             Py_LeaveRecursiveCall();
             if (outcome < 0) return -1;
         }
-        const st_storage_info now = storage_of(source->view);
-        if (now.written != source->of_source.written && read_source(object->link, now.version != source->of_source.version) < 0) return -1;
+        while (is_outdated(source))
+            if (read_source(object->link, storage_of(source->view).version != source->of_source.version) < 0) return -1;
         if (!is_held(source)) cut(source);
     }
     if (source_of(object) != NULL) return 0;
