@@ -197,9 +197,9 @@ class Hypergrad:
             raise ValueError("weights: are updated in place; give a writable, C-contiguous float32 array")
         check_shape(array.shape, "weights", self.shape)
         _engine.hypergrad_run(self._held, 2, array, None)
+        _engine.hypergrad_run(self._held, operation, array, None)
         if isinstance(weights, Tensor):
             weights._changed()
-        _engine.hypergrad_run(self._held, operation, array, None)
         return weights
 
 

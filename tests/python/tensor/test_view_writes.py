@@ -3,6 +3,7 @@
 import gc
 import random
 import weakref
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -65,7 +66,7 @@ def test_writes_that_pytorch_accepts_reach_the_base_of_an_expanded_tensor(statem
     "e.relu_()", "F.leaky_relu(e, inplace=True)", "e.cumsum_(1)", "e.data.uniform_()", "e.data.normal_()", "e.masked_scatter_(mask, rows)",
     "e.index_add_(1, i, rows[:, :2])", "e.scatter_(1, i[:, None], 7)", "e.put_(i, rows[0, :2])", "st.add(rows, 1, out=e)",
     "e.view(6)[0] = 7", "base.unfold(0, 2, 1).view(4)[1] = 7", "e.view(6).view(2, 3).t().view(6).zero_()",
-    "e[:, :2] = e[:, 1:]", "st.sum(rows, 1, out=e[:, 0])",
+    "e.view(6).data.uniform_()", "e[:, :2] = e[:, 1:]", "st.sum(rows, 1, out=e[:, 0])",
 ])
 def test_other_writes_to_elements_that_share_memory_raise(statement, requires_grad):
     base = st.tensor([1.0, 2, 3], requires_grad=requires_grad) * 1
@@ -123,6 +124,9 @@ def source_of(x, needs_copy):
     "y.t().data.view(st.uint8)[0].zero_()", "st.view_as_complex(y.t().view(3, 2)).mul_(2j)",
     "F.batch_norm(st.eye(6), v.data, st.ones(6), training=True)", "F.batch_norm(st.eye(2), y.data[0], st.ones(2), training=True)",
     "F.batch_norm(st.eye(3), v.data[:3], y.data.t().view(6)[3:], training=True)",
+    "F.batch_norm(st.eye(3), v.data[:3], y.data.t()[1], training=True)", "array = y.data.numpy(); array[0] = 7; v.data[5:].uniform_(2, 2)",
+    "st.topk(numpy.arange(9, dtype='f4'), 6, out=(v.data, None))", "st.topk(numpy.eye(3, dtype='f4'), 2, out=(y.data, None))",
+    "v.data.div_(100); p = nn.Parameter(v.view(2, 3)); p.grad = st.ones(2, 3); st.optim.Hypergrad([p], lr=0.1).step()",
     "v.index_fill_(0, t([1]), 7)", "v[t([0, 4])] = w[0, :2]",
     "y[0] = 7", "y *= w.t()", "y.data.mul_(3)", "with st.no_grad(): y.add_(1)", "part = v[2:]; y[1] = w[1, 1]; v = part",
     "v = v.data; y += 1", "other = y.t().view(1, 6); other[0, 1] = w[0, 0]; y[0] += 1", "y = y.detach(); v.neg_()",
@@ -207,6 +211,55 @@ def test_a_step_reaches_all_parameters_in_copies_of_one_source(parts, optimizer)
             stepper.step()
         results.append(st.cat([y.flatten(), *parameters]).tolist())
     assert results[0] == pytest.approx(results[1], abs=1e-5)
+
+
+@pytest.mark.parametrize("parts", ["y.t().view(6).split(3)", "y.t().view(6)[:3], y.t().view(6)[3:]", "y.t().view(6)[:3], y.t()[1]"])
+def test_a_step_reaches_the_source_of_its_state(parts):
+    results = []
+    for needs_copy in True, False:
+        y, parameter = source_of(st.arange(6.0).view(2, 3), needs_copy), nn.Parameter(st.ones(3))
+        stepper, (mean, square) = st.optim.Adam([parameter], 0.25), eval(parts, {"y": y})
+        stepper.state[parameter] = {"step": st.tensor(1.0), "exp_avg": mean, "exp_avg_sq": square}
+        for _ in range(2):
+            parameter.sum().backward()
+            stepper.step()
+            y *= 2
+        results.append(st.cat([y.flatten(), parameter]).tolist())
+    assert results[0] == pytest.approx(results[1], abs=1e-5)
+
+
+@pytest.mark.parametrize("write", [
+    "part.add_(ones)", "part.copy_(part + ones)", "part[:] = part + ones", "part.index_add_(0, places, ones)"])
+def test_threads_write_to_separate_parts_of_copies(write):
+    y, half = st.zeros(1000, 1000), 500_000
+    names = {"ones": st.ones(half), "places": st.arange(half)}
+
+    def work(part):
+        for _ in range(30):
+            exec(write, {**names, "part": part})
+
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(work, [y.t().view(-1)[:half], y.t().view(-1)[half:]]))
+    assert y.min().item() == y.max().item() == 30
+
+
+def test_a_copy_notices_a_write_that_ends_while_it_is_read():
+    y = st.zeros(1000, 1000)
+    flat = y.t().view(-1)
+    with ThreadPoolExecutor(1) as pool:
+        for _ in range(60):
+            writing = pool.submit(lambda: y.add_(1).log_().exp_())
+            while not writing.done():
+                flat[0].item()
+            assert flat.equal(y.t().reshape(-1))
+
+
+def test_backward_rejects_a_selection_from_an_array_into_a_saved_tensor():
+    x, w = st.ones(2), st.ones(2, requires_grad=True)
+    loss = (x * w).sum()
+    st.topk(numpy.arange(4, dtype="f4"), 2, out=(x, None))
+    with pytest.raises(RuntimeError, match="in place"):
+        loss.backward()
 
 
 GRADIENTS = """

@@ -55,7 +55,7 @@ def _refill(x: Tensor, fill: typing.Callable[[Tensor], object]) -> Tensor:
     """Give x the numbers that `fill` writes to a contiguous CPU tensor of the same dtype."""
     if x._device == "meta":
         return x
-    if x._device is None and x._kind in _NATIVE and x.is_contiguous() and not tracks_grad(x):
+    if x._device is None and x._kind in _NATIVE and x.is_contiguous() and not tracks_grad(x) and not x._follow_source():
         fill(x)
         x._changed()
         return x

@@ -100,6 +100,12 @@ PyObject *st_py_outcome_finish(const st_py_state *state, const st_py_array *like
     outcome->object = NULL;
     if (!outcome->is_callers && !outcome->array.is_on_gpu) return st_py_array_finish(state, like, object, outcome->array.dims);
     st_py_array_release(&outcome->array);
+    if (!outcome->is_callers || !PyObject_TypeCheck(object, state->value)) return object;
+
+    /* A tensor was written through its buffer, which autograd and the copies that `view` made do not notice. */
+    PyObject *none = PyObject_CallMethod(object, "_changed", NULL);
+    if (none == NULL) Py_CLEAR(object);
+    Py_XDECREF(none);
     return object;
 }
 
