@@ -257,6 +257,8 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     if (is_log && !is_split) return ' ';
     const int may_be_blanks = !is_split && !(is_list && is_list_of_cells(dialect, text));
     if (may_be_blanks && options->thousands != ' ' && have_several_words(dialect, text)) return ' ';
+    const int wants_second = !is_list && strcmp(options->column, "2") == 0;
+    if (comma_in_numbers && !wants_second && is_list_of_cells(dialect, text)) return 0;
     if (chosen != 0) return chosen;
     if (loosely != 0) return loosely;
     return comma_in_numbers && is_list ? 0 : ',';

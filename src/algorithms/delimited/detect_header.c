@@ -98,6 +98,16 @@ static void read_below(const st_dialect *dialect, const st_first_lines *lines, c
 
 static int sampled_fields(const line_1 *line) { return line->count < ST_FIRST_COLUMNS ? (int)line->count : ST_FIRST_COLUMNS; }
 
+/* Whether the first field is missing only in line 1, as the name of a pandas index is. */
+static int has_index(const line_1 *line, const column_counts *columns) {
+    return line->kinds[0] == ST_LOOKS_MISSING && columns[0].kinds[ST_LOOKS_MISSING] == 0;
+}
+
+/* Whether line 1 is ",0", which pandas writes above a Series without a name. */
+static int is_unnamed_series(const line_1 *line, const column_counts *columns) {
+    return line->count == 2 && has_index(line, columns) && line->kinds[1] == ST_LOOKS_NUMBER && line->numbers[1] == 0;
+}
+
 /*
  * Whether the numbers in line 1 are a sequence of column names. There are two such cases:
  * - Consecutive years, as in "country,2021,2022", above numbers that are mostly not years.
@@ -118,10 +128,9 @@ static int has_series(const line_1 *line, const column_counts *columns) {
         others += 2 * columns[i].years < columns[i].kinds[ST_LOOKS_NUMBER];
         fractions += 2 * columns[i].fractions > columns[i].kinds[ST_LOOKS_NUMBER];
     }
-    if (count < 2) return 0;
+    if (count < 2) return is_unnamed_series(line, columns);
     if (years == count) return others == count;
-    const int has_index = line->kinds[0] == ST_LOOKS_MISSING && columns[0].kinds[ST_LOOKS_MISSING] == 0;
-    return first == 0 && step == 1 && (has_index || (count > 2 && fractions == count));
+    return first == 0 && step == 1 && (has_index(line, columns) || (count > 2 && fractions == count));
 }
 
 /*
@@ -229,7 +238,7 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
     const int has_header = for_header > against && !is_number;
     /* A duration such as 12h can be a column name in a delimited table, but in whitespace-delimited text it may well be a log's value. */
     const int may_be_log = dialect->delimiter == ' ' && ranked >= 0 && ranked < sampled_fields(&line) && line.durations[ranked];
-    const int may_be_record = (words == 0 && !is_series) || may_be_log;
+    const int may_be_record = (words == 0 && !is_series) || may_be_log || is_unnamed_series(&line, columns);
     if ((for_header > 0 && against > 0) || (has_header ? may_be_record : has_lone_year(&line, columns)))
         st_dialect_note(dialect, "line %lld was taken as %s; options.header %s takes it as %s", (long long)lines->records[0].line,
                         has_header ? "the header" : "a record", has_header ? "no" : "yes", has_header ? "a record" : "the header");
