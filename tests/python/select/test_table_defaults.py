@@ -470,3 +470,10 @@ def test_merge_ignores_padding_when_it_looks_at_the_order():
 def test_merge_takes_ties_and_rows_that_do_not_all_ascend():
     assert st.merge([(np.array([1.0, 1]), np.array([5, 2]))], 1).indices.tolist() == [2]
     assert st.merge([(np.array([[1.0, 2], [2, 1]]), np.array([[5, 2], [5, 2]]))], 1).indices.tolist() == [[2], [5]]
+
+
+def test_the_advice_for_a_column_of_objects_works_with_nulls():
+    column = pd.Series([1, pd.NA, 3])
+    with pytest.raises(TypeError, match=r"as in pandas\.to_numeric\(x\)"):
+        st.median(column)
+    assert st.median(pd.to_numeric(column)) == 2

@@ -37,7 +37,7 @@ class _Column(Input):
         elif not isinstance(self._type, np.dtype):
             self.cast = _CASTS.get(self._type.name.partition("[")[0], self.cast)
         elif self._type.kind == "O":
-            self.cast = "{name}.astype(float), or pandas.to_datetime({name}) for dates"
+            self.cast = "pandas.to_numeric({name}), or pandas.to_datetime({name}) for dates"
 
     @property
     def type_name(self) -> str:
