@@ -4,8 +4,10 @@
  * spiraltorch.mesh can take part too, if they have key=False.
  *
  *     mesh_agent 1 10 tcp://127.0.0.1:7001 &
- *     mesh_agent 2 20 tcp://127.0.0.1:7002 tcp://127.0.0.1:7001 &
- *     mesh_agent 3 60 - tcp://127.0.0.1:7002                          ID NUMBER LISTEN [NEIGHBOR...]; "-": do not listen
+ *     mesh_agent 2 20 tcp://127.0.0.1:7002 &
+ *     mesh_agent 3 60 - tcp://127.0.0.1:7001 tcp://127.0.0.1:7002     ID NUMBER LISTEN [NEIGHBOR...]; "-": do not listen
+ *
+ * An agent waits for the neighbors that it names, or else for its first caller. Any other caller may find that the rest have finished.
  *
  * This example has no authentication, so it is limited to the local machine, where every account can join. It also has no timeout for a
  * dead neighbor. spiraltorch/mesh/_carrier.py and _links.py implement both, and describe the frame format.
