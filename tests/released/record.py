@@ -27,6 +27,7 @@ import samples_0_4
 import samples_0_5
 import samples_0_6
 import samples_0_7
+import samples_0_12
 from interface import first_paths, public_modules
 from library import RECORDED, RELEASED, restore
 
@@ -49,7 +50,8 @@ def pickled(thing):
 
 def record_objects(release, public):
     all_samples = samples_0_7.SAMPLES | samples_0_6.SAMPLES | samples_0_5.SAMPLES | samples_0_4.SAMPLES | samples_0_3.SAMPLES
-    all_samples |= samples.SAMPLES
+    all_samples |= samples.SAMPLES | samples_0_12.SAMPLES
+    needs = samples.NEEDS | samples_0_7.NEEDS | samples_0_12.NEEDS
     for cls, path in public.items():
         if hasattr(cls, "_fields"):
             all_samples.setdefault(path.partition(".")[2], (f"st.{path.partition('.')[2]}(*range({len(cls._fields)}))", "it"))
@@ -63,7 +65,7 @@ def record_objects(release, public):
         if content is not None:
             (release / f"pickles/{name}.pickle").write_bytes(content)
 
-        records[name] = {"make": make, "needs": (samples.NEEDS | samples_0_7.NEEDS).get(name), "use": use,
+        records[name] = {"make": make, "needs": needs.get(name), "use": use,
                          "pickled": content is not None,
                          "attributes": {word: samples.plain(value) if use else samples.OPAQUE for word, value in values.items()},
                          "assignable": [word for word in values if samples.is_assignable(it, word)],

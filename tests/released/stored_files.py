@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The rows of the stored indexes, and the writing of verdicts on made-up GPUs, for the tests of 0.5.0's and later files."""
+"""For the tests of 0.5.0's and later files: the rows of the stored indexes, verdicts on made-up GPUs, and tuning files of another CPU."""
 import ctypes
 import os
+import re
 import shutil
+import subprocess
+import sys
+import time
 
 import numpy as np
 import pytest
 
-from library import DeviceCaps, DeviceInfo, Library
+from library import DeviceCaps, DeviceInfo, Library, own_environment
 
 ROWS = (np.arange(12 * 32).reshape(12, 32) ** 2 % 1009 - 504).astype("f4")
 PASSED, FAILED, TUNED = 1, 2, 3
@@ -38,3 +42,21 @@ def record_verdict(verdict, backend, name, driver=""):
     device = DeviceInfo(struct_size=ctypes.sizeof(DeviceInfo), backend=backend.encode(), name=name.encode(), driver=driver.encode(),
                         available=1, caps=DeviceCaps(struct_size=ctypes.sizeof(DeviceCaps), backend=BACKENDS[backend]))
     Library().call("st_device_record_verdict", ctypes.byref(device), verdict)
+
+
+def printed(state, source, **variables):
+    return subprocess.run([sys.executable, "-c", source], env=own_environment(state, **variables), capture_output=True, text=True,
+                          check=True, timeout=600).stdout
+
+
+def as_if_written_here(path, writer, state):
+    """Return the text of a stored file, with this CPU's name, instruction set and kernel version in place of the three in `writer`."""
+    source = "import spiraltorch as st; print(*st._engine.Survey(['topk'], ['float32'], None, [(1, 1)], [1], 'cpu', 1, 1).device, sep='|')"
+    _, cpu, _, isa, kernels = printed(state, source).strip().split("|")
+    text = path.read_text(encoding="utf-8").replace(writer[1], isa).replace(writer[2], kernels).replace(writer[0], cpu)
+    return text.replace('"sg":true', '"sg":false') if isa == "portable" else text
+
+
+def renewed(rules):
+    """Return the text of rules as if they were learned yesterday, because they expire."""
+    return re.sub(r"\d{4}-\d\d-\d\d", time.strftime("%Y-%m-%d", time.gmtime(time.time() - 86400)), rules)

@@ -14,17 +14,10 @@ RECORDS = [pytest.param(release, name, record, id=f"{release.name}-{name}") for 
            for name, record in json.loads((release / "objects.json").read_text(encoding="utf-8")).items()]
 NEWEST = [each for each in RECORDS if each.values[0] == RECORDED[-1]]
 PICKLED = [each for each in RECORDS if each.values[2]["pickled"]]
-# Recorded attributes that are no part of the stored content: second names, what a loader derives from its other attributes, and a
-# factor of an agent, which cannot be pickled.
+# Attributes in records up to 12 that are no part of the stored content: second names, and what a loader derives from its other attributes.
 NOT_STORED = {"nn.Flatten": {"first", "last"}, "nn.LayerNorm": {"shape"}, "nn.MaxPool2d": {"size"},
               "nn.MultiheadAttention": {"heads", "width"}, "data.DataLoader": {"batch_sampler"},
-              "data.DataLoader.shuffled": {"batch_sampler"}, "mesh.Agent": {"scale"}}
-# Record 12 made these with other seeded numbers or defaults than new objects have.
-OTHER_DEFAULTS = {f"12-{name}" for name in """
-    Generator data.DataLoader data.DataLoader.shuffled data.RandomSampler nn.Conv2d nn.ConvTranspose2d nn.LazyConv2d nn.LazyConvTranspose2d
-    nn.MaxPool1d nn.MaxPool2d nn.MaxPool3d nn.MultiheadAttention nn.RMSNorm utils.data.SubsetRandomSampler utils.data.WeightedRandomSampler
-    Grouped.arrow Grouped.levels Grouped.numbered_columns Grouped.polars Grouped.time_zone PartialQuantile
-""".split()}
+              "data.DataLoader.shuffled": {"batch_sampler"}}
 
 
 def require(record):
@@ -33,7 +26,7 @@ def require(record):
 
 
 def check(it, name, record, release):
-    left_out = NOT_STORED.get(name, ())
+    left_out = NOT_STORED.get(name, ()) if int(release.name) <= 12 else ()
     for attribute, value in record["attributes"].items():
         assert attribute in left_out or matches(value, plain(getattr(it, attribute))), attribute
     assert [each for each in record["assignable"] if each not in left_out and not is_assignable(it, each)] == []
@@ -46,8 +39,6 @@ def check(it, name, record, release):
 def test_new_objects(release, name, record):
     require(record)
     it = evaluate(record["make"], release)
-    if f"{release.name}-{name}" in OTHER_DEFAULTS:  # a pickle must still act like the original
-        record = {**record, "attributes": {}, "result": plain(evaluate(record["use"], release, evaluate(record["make"], release)))}
     try:
         if record["pickled"]:
             check(pickle.loads(pickle.dumps(it)), name, record, release)
@@ -59,7 +50,8 @@ def test_new_objects(release, name, record):
 @pytest.mark.parametrize(("release", "name", "record"), PICKLED)
 def test_stored_pickles(release, name, record):
     require(record)
-    if name == "data.DataLoader.shuffled":  # a pass draws a seed first, so only the sampler alone repeats the recorded order
+    if name == "data.DataLoader.shuffled" and int(release.name) <= 12:
+        # A pass draws a seed first, so only the sampler alone repeats the order in these records.
         order = [index for (batch,) in record["result"] for index in batch]
         record = {**record, "use": record["use"].replace("list(it)", "list(it.sampler)"), "result": order}
     check(pickle.loads((Samples(release, "pickles") / f"{name}.pickle").read_bytes()), name, record, release)

@@ -7,32 +7,18 @@ lengths, and one for both. The first and the last of these forms learned a rule.
 import json
 import shutil
 import subprocess
-import sys
-import time
 
 import pytest
 
 from library import PROGRAM, RELEASED, Library, answer, own_environment
+from stored_files import as_if_written_here, printed, renewed
 
 st = pytest.importorskip("spiraltorch", reason="this build has no Python package on PYTHONPATH")
 
 STORED = RELEASED.parent / "9/stored"
-NAME, ISA, KERNELS = "AMD EPYC", "avx2", "6234171a06642002"  # of the CPU that wrote the files
+WRITER = NAME, ISA, KERNELS = "AMD EPYC", "avx2", "6234171a06642002"  # the CPU that wrote the files
 
 needs_json = pytest.mark.skipif("jansson: no" in Library().features(), reason="this build has no jansson, and cannot read JSON")
-
-
-def printed(state, source):
-    return subprocess.run([sys.executable, "-c", source], env=own_environment(state), capture_output=True, text=True, check=True,
-                          timeout=600).stdout
-
-
-def as_if_written_here(name, state):
-    """Return the text of a stored file, with this CPU's name, instruction set and kernel version."""
-    source = "import spiraltorch as st; print(*st._engine.Survey(['topk'], ['float32'], None, [(1, 1)], [1], 'cpu', 1, 1).device, sep='|')"
-    _, cpu, _, isa, kernels = printed(state, source).strip().split("|")
-    text = (STORED / name).read_text(encoding="utf-8").replace(ISA, isa).replace(KERNELS, kernels).replace(NAME, cpu)
-    return text.replace('"sg":true', '"sg":false') if isa == "portable" else text
 
 
 def plans(state):
@@ -49,7 +35,7 @@ def plans(state):
 @needs_json
 @pytest.mark.parametrize(("entry", "served"), [(0, [1, 3]), (1, [2]), (2, [3])])
 def test_an_entry_serves_only_its_form(entry, served, tmp_path):
-    entries = json.loads(as_if_written_here("tuner.json", tmp_path))
+    entries = json.loads(as_if_written_here(STORED / "tuner.json", WRITER, tmp_path))
     (tmp_path / "tuner.json").write_text(json.dumps([entries[entry]]), encoding="utf-8")
     assert [number for number, plan in enumerate(plans(tmp_path)) if plan["source"] == "table"] == served
 
@@ -65,8 +51,7 @@ def test_tuning_again_keeps_the_forms(tmp_path):
 
 
 def test_a_learned_rule_serves_only_its_form(tmp_path):
-    recent = time.strftime("%Y-%m-%d", time.gmtime(time.time() - 86400))  # rules expire
-    (tmp_path / "heur.kdsl").write_text(as_if_written_here("heur.kdsl", tmp_path).replace("2027-01-01", recent), encoding="utf-8")
+    (tmp_path / "heur.kdsl").write_text(renewed(as_if_written_here(STORED / "heur.kdsl", WRITER, tmp_path)), encoding="utf-8")
     lines = [{int(rule.rpartition(":")[2]) for source in plan["sources"] for rule in source["rules"]} for plan in plans(tmp_path)]
     assert lines == [{1}, {1, 2}, {1}, {1, 3}]
 

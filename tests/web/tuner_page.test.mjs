@@ -98,6 +98,19 @@ test('damaged or foreign data in the storage is left out and reported, and costs
     }
 });
 
+// In Chromium, the page of version 0.12.0 measured the start of the CPU's grid and one call on SwiftShader, and saved tuner.json.
+test('the results that a release stored open whole, give the same table, and can be continued', (t) => {
+    const read = (name) => readFileSync(new URL(`../released/13/stored/${name}`, import.meta.url), 'utf8');
+    const text = read('tuner_page.json'), table = JSON.parse(read('tuner.json')), results = new Results();
+    useStorage(t);
+    localStorage.setItem('spiraltorch-tuner', text);
+    assert.deepEqual(results.all(), JSON.parse(text).results);
+    assert.deepEqual(results.entries(), table);
+    assert.equal(results.problem, '');
+    addCall(100, 2);
+    assert.deepEqual(results.entries(), [...table, entryOf(100, 2)]);
+});
+
 const options = { skip: missing('chromium') }, at = (id) => `document.getElementById('${id}')`;
 const says = (tab, id, pattern) => tab.until(`${pattern}.test(${at(id)}.textContent)`);
 const click = (tab, id) => tab.evaluate(`${at(id)}.click()`);
