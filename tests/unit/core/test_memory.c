@@ -70,7 +70,8 @@ static void test_resolve_keeps_and_fills(void **state) {
     st_host resolved;
     st_failing_host_open(&failing, 0);
     assert_int_equal(st_host_resolve(&failing.host, &resolved), ST_OK);
-    assert_memory_equal(&resolved, &failing.host, sizeof resolved);
+    assert_int_equal(resolved.struct_size, sizeof resolved);
+    assert_memory_equal(&resolved.user, &failing.host.user, sizeof resolved - offsetof(st_host, user)); /* after the padding */
     st_host half = failing.host;
     half.start_thread = NULL;
     half.join_thread = NULL;
