@@ -121,10 +121,13 @@ int st_has_apostrophe_groups(const char *text, size_t length) {
  * with a symbol ($5), and -1 if the text is not a number with a unit.
  */
 static int classify_with_unit(const char *text, size_t length) {
-    char bare[ST_MEASURED_BYTES];
+    /* Without a unit, 1.109.864 may be a version or part of an IP address, so st_number_marks rejects it. */
+    static const st_cell_rules with_points = {.cells = ST_CELLS_NUMBERS, .decimal = ',', .thousands = '.'};
+    char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     uint64_t measure;
     const st_plain_field number = {.text = bare, .length = st_measure_take(text, length, bare, &measure)};
-    if (number.length == 0 || measure == 0 || st_number_marks(&number, NULL) == ST_MARKS_NOT_A_NUMBER) return -1;
+    if (number.length == 0 || measure == 0) return -1;
+    if (st_number_marks(&number, NULL) == ST_MARKS_NOT_A_NUMBER && st_cell_kind(&with_points, number) != ST_CELL_NUMBER) return -1;
     while (measure > 0xff) measure >>= 8;
     return measure < 0x80 && is_letter((char)measure) ? ST_LOOKS_MEASURED : ST_LOOKS_SIZE;
 }

@@ -174,10 +174,10 @@ static int is_ranked_number(const line_1 *line, const column_counts *columns, in
     return !is_year(line->numbers[ranked]) || !numbers || (!is_word && columns[ranked].years > 0);
 }
 
-/* Whether the ranked field of line 1 is a duration such as 12h, and is either the line's only field or above other numbers with units. */
-static int is_ranked_duration(const line_1 *line, const column_counts *columns, int64_t ranked) {
-    if (ranked < 0 || ranked >= sampled_fields(line) || !line->durations[ranked]) return 0;
-    return line->count == 1 || columns[ranked].kinds[ST_LOOKS_MEASURED] > 0;
+/* Whether the ranked field of line 1 is a number with a unit above others, or is a duration such as 12h and the line's only field. */
+static int is_ranked_measure(const line_1 *line, const column_counts *columns, int64_t ranked) {
+    if (ranked < 0 || ranked >= sampled_fields(line) || line->kinds[ranked] != ST_LOOKS_MEASURED) return 0;
+    return columns[ranked].kinds[ST_LOOKS_MEASURED] > 0 || (line->durations[ranked] && line->count == 1);
 }
 
 /* Returns the trimmed text that record `at` has in the grouping column dialect->columns[key]. It is empty if the record is too short. */
@@ -231,7 +231,7 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
     const int is_counted = options->cells == ST_CELLS_NONE && options->by != NULL;
     if (is_counted && (for_header == 0 || line.count == 1) && key_recurs(options, lines, dialect)) return 0;
     if (for_header == 0 && against == 0) {
-        const int are_names = names == sampled_fields(&line) && !is_ranked_duration(&line, columns, ranked);
+        const int are_names = names == sampled_fields(&line) && !is_ranked_measure(&line, columns, ranked);
         if (are_names && is_counted) dialect->doubtful_header = lines->records[0].line;
         return are_names;
     }
