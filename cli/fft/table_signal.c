@@ -54,7 +54,8 @@ static int append(st_signal *signal, const st_input *input, st_signal *column, i
 static void keep_layout(st_signal *signal, st_delimited_options *options, const st_delimited_info *found) {
     if (found->fields == 0) return;
     options->skip_lines = found->table_line - 1;
-    options->delimiter = found->delimiter;
+    /* A file of one column may have no delimiter. 0 would detect one again, and might split its numbers at their commas. */
+    options->delimiter = found->delimiter != 0 ? found->delimiter : '\t';
     options->header = found->has_header ? ST_HEADER_YES : ST_HEADER_NO;
     signal->interval = found->sample_interval;
 }

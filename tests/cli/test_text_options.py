@@ -8,12 +8,6 @@ from cli_program import answer, error, run
     ("country,2021,2022\nA,10,20\nB,30,5\n", ["--column", "2022", "--show", "country"], "0\t0\tA\t20\n"),
     ("x;y\n1,5;2,5\n3,75;4,5\n", ["--column", "1"], "0\t0\t1\t3.75\n"),
     ("name;score\nann;7\nbob;9\n", ["--column", "score", "--show", "name"], "0\t0\tbob\t9\n"),
-    ("price\n1,5\n2,25\n", ["--column", "price", "--decimal", ","], "0\t0\t1\t2.25\n"),
-    ("price in EUR\n1,5\n10,25\n3\n", ["--column", "price in EUR", "--decimal", ","], "0\t0\t1\t10.25\n"),
-    ("1,5\n1,75\n", ["--column", "1", "--decimal", ","], "0\t0\t1\t1.75\n"),
-    ("1,5\n2,4\n", ["--column", "2", "--decimal", ","], "0\t0\t0\t5\n"),
-    ("sold\n900\n1,500\n", ["--column", "sold", "--thousands", ","], "0\t0\t1\t1500\n"),
-    (",0\n0,-10\n1,-5\n", ["--column", "2"], "0\t0\t1\t-5\n"),
     ('7\t5" pipe\n9\t"Mind" the gap\n8\tplain\n', ["--column", "1", "--show", "2"], '0\t0\t"""Mind"" the gap"\t9\n'),
     ("      3 apples\n     12 pears\n", ["--column", "1", "--show", "2"], "0\t0\tpears\t12\n"),
     ('name,score\nann,"1,234.50"\nbob,999\n', ["--column", "score", "--show", "name", "--thousands", ","], "0\t0\tann\t1234.5\n"),
@@ -35,6 +29,12 @@ from cli_program import answer, error, run
 ])
 def test_everyday_files(text, options, wanted):
     assert run("topk", "-k", 1, *options, "--quiet", "-", input=text, check=0).out == wanted
+
+
+def test_the_header_of_an_unnamed_series_gets_a_note():
+    done = run("topk", "-k", 1, "--column", 2, input=",0\n0,-10\n1,-5\n", check=0)
+    assert done.out == "0\t0\t1\t-5\n"
+    assert "line 1 was taken as the header; --header no takes it as a record" in done.err
 
 
 BOXES = """BOX ID   NAME       MEM USE / LIMIT   CPU %   COMMAND   PIDS

@@ -162,15 +162,55 @@ static int has_physical_unit(const char *text, size_t length) {
 /* Whether each whole line is one value of the requested type, even if it has spaces or commas: "2024-01-05 10:00:00", "1 234" or "5 kg". */
 OWN_FRAME int is_list_of_cells(st_dialect *dialect, const st_plain_text *text) {
     st_first_lines lines;
-    int found = 0;
+    int found = 0, missing = 0;
     st_first_lines_split(dialect, 0, ST_QUOTES_NONE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
         const st_plain_field line = st_line_at(&lines, i);
         if (line.length > 1 && memcmp(line.text, "- ", 2) == 0) return 0; /* the dash may be a list bullet, and not a minus sign */
-        found += st_cell_kind(&dialect->cells, line) == ST_CELL_NUMBER || st_duration_has_words(line.text, line.length) ||
-                 has_physical_unit(line.text, line.length);
+        const int kind = st_cell_kind(&dialect->cells, line);
+        found += kind == ST_CELL_NUMBER || st_duration_has_words(line.text, line.length) || has_physical_unit(line.text, line.length);
+        missing += kind == ST_CELL_MISSING;
     }
-    return found > 0 && found >= lines.count - 1; /* one line, such as a header, need not be a value */
+    return found > 0 && found + missing >= lines.count - 1; /* one line, such as a header, need not be a value */
+}
+
+/* Whether a line is one number, perhaps with a unit, and has its separators where the options allow them: 1,5% but not 1,2,3 or 7 120. */
+static int is_one_number(const st_dialect *dialect, st_plain_field line) {
+    char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
+    uint64_t measure;
+    double seconds;
+    /* The number format is detected after the delimiter. So allow sizes, and points that separate thousands, as in 1.234,5. */
+    st_cell_rules rules = dialect->cells;
+    if (rules.cells == ST_CELLS_NUMBERS) rules.cells = ST_CELLS_UNITS;
+    if (rules.decimal == ',' && rules.thousands == 0) rules.thousands = '.';
+    const st_plain_field number = {.text = bare, .length = st_measure_take(line.text, line.length, bare, &measure)};
+    return st_cell_kind(&rules, line) == ST_CELL_NUMBER || st_cell_kind(&rules, number) == ST_CELL_NUMBER ||
+           st_duration_read(line.text, line.length, rules.decimal, 0, &seconds);
+}
+
+/*
+ * Whether the text is one column of numbers with commas, such as 1,5 or $1,200. A word without a comma fits a table just as well, so it
+ * does not count. A header such as name,price shows a table, and so do lines such as ann,5 or "7 12", and options that select a second
+ * column.
+ */
+OWN_FRAME int is_column_of_numbers(const st_delimited_options *options, st_dialect *dialect, const st_plain_text *text) {
+    st_first_lines lines;
+    int has_number = 0, numbers = 0, rows = 0;
+    st_first_lines_split(dialect, 0, ST_QUOTES_LINE, text, &lines);
+    if (lines.count == 0 || !st_columns_exist(options, &lines, dialect)) return 0;
+    st_first_lines_split(dialect, ',', ST_QUOTES_LINE, text, &lines);
+    for (int i = 0; i < lines.count; i++) {
+        const int has_comma = st_first_lines_width(dialect, &lines, i) > 1;
+        if (is_one_number(dialect, st_line_at(&lines, i))) {
+            has_number = 1;
+            numbers += has_comma;
+        } else if (has_comma || st_words_at(&lines, i) > 1) {
+            const int has_value = st_line_has_value(dialect, &lines, i) || st_line_has_value(&st_words, &lines, i);
+            if (has_comma && !has_value && !has_number) return 0; /* a header, perhaps below a title */
+            rows += has_value;
+        }
+    }
+    return rows == 0 || are_few(rows, rows + numbers);
 }
 
 /*
@@ -220,13 +260,14 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     const int comma_in_numbers = is_in_numbers && !(!is_list && is_comma_delimited(dialect, text));
     split_result best = {0}, loose = {0};
     char chosen = 0, loosely = 0, doubted = 0;
-    int is_split = 0, is_log = 0, is_doubtful = 0;
+    int is_split = 0, is_log = 0, is_doubtful = 0, has_comma = 0;
     if (has_tab(dialect, text) && !has_lone_tab(dialect, text)) return '\t';
     if (!is_list && lacks_first_tab(dialect, text)) return '\t';
     for (size_t i = 0; i < sizeof candidates; i++) {
         if (comma_in_numbers && is_list && candidates[i] == ',') continue;
         const split_result found = try_split(dialect, text, candidates[i]);
         const st_punctuation punctuation = find_punctuation(options, text, candidates[i], &found, dialect);
+        has_comma |= candidates[i] == ',' && found.is_present;
         is_log |= punctuation.is_punctuation && punctuation.is_log;
         if (punctuation.is_punctuation && punctuation.is_doubtful && doubted == 0) doubted = candidates[i];
         if (punctuation.is_punctuation) continue;
@@ -245,7 +286,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
         }
     }
     /* In a list of dates such as "Mar 1, 2024", the comma is part of each value. */
-    if (chosen == ',' && is_list && options->cells == ST_CELLS_DATES && is_list_of_cells(dialect, text)) return 0;
+    if (has_comma && is_list && options->cells == ST_CELLS_DATES && is_list_of_cells(dialect, text)) return 0;
     /* The commas may be decimal commas in whitespace-delimited numbers. A header such as "a,b" rules that out, even above "0 7, 100". */
     const int may_be_decimal = chosen == ',' && !comma_in_numbers && (is_list || !has_commas_between_names(dialect, text));
     if (may_be_decimal && options->thousands != ' ' && best.numbers < best.cells && are_fractions(dialect, text)) return ' ';
@@ -257,8 +298,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     if (is_log && !is_split) return ' ';
     const int may_be_blanks = !is_split && !(is_list && is_list_of_cells(dialect, text));
     if (may_be_blanks && options->thousands != ' ' && have_several_words(dialect, text)) return ' ';
-    const int wants_second = !is_list && strcmp(options->column, "2") == 0;
-    if (comma_in_numbers && !wants_second && is_list_of_cells(dialect, text)) return 0;
+    if (comma_in_numbers && !is_list && !is_split && is_column_of_numbers(options, dialect, text)) return 0;
     if (chosen != 0) return chosen;
     if (loosely != 0) return loosely;
     return comma_in_numbers && is_list ? 0 : ',';

@@ -252,6 +252,8 @@ int st_preamble_skip(const st_delimited_options *options, st_dialect *from, st_p
     }
     if (above < 2) return 0;
     st_separator_find(options, &data, &dialect);
+    /* Only the header shows that lines such as 1,5 have two columns. */
+    if (dialect.delimiter == 0 && options->column != NULL) st_separator_find(options, &last, &dialect);
     st_first_lines_read(&dialect, &data, &lines);
     const int64_t columns = count_data_columns(&dialect, &lines);
     if (columns == 0) return 0;

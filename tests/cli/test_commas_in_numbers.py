@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""With --decimal , or --thousands , a file of one column stays whole, and a comma-delimited table is still split."""
+
+import random
+
+import pytest
+from cli_program import answer, error, run
+
+DECIMAL, THOUSANDS = ["--decimal", ","], ["--thousands", ","]
+
+
+def spell(value, option):
+    """Writes a number with separators of thousands, in the notation that the option names."""
+    text = f"{value:,}".removesuffix(".0")
+    return text.translate(str.maketrans(",.", ".,")) if option == DECIMAL else text
+
+
+def ranked(text, *options):
+    """The values that topk finds, the greatest first."""
+    lines = run("topk", "-k", 1000, *options, "--quiet", input=text, check=0).out.splitlines()
+    return [float(line.split("\t")[-1]) for line in lines]
+
+
+@pytest.mark.parametrize("seed", range(100))
+def test_a_drawn_column_stays_whole(seed):
+    draw = random.Random(seed)
+    option = draw.choice([DECIMAL, THOUSANDS])
+    form = draw.choice(["{}", "{}", "{}%", "${}", "{}\N{EURO SIGN}", "{}kg", "{} kg", "{} \N{EURO SIGN}"])
+    gap, gap_options = draw.choice([("NA", []), ("-", []), ("?", ["--null", "?"]), ("failed", ["--missing", "any"])])
+    header = draw.choice([None, "price", '"price"', "price" if " " in form else "net price"])
+    low, high = draw.choice([(4, 400), (4, 40_000), (4_000, 9_000_000)])
+    values = [draw.randrange(low, high) / 4 for _ in range(draw.randrange(2, 12))]
+    lines = [] if header is None else [header]
+    for value in values:
+        lines += [form.format(spell(value, option))] + [gap] * draw.choice([0, 0, 1, 2])
+    column = draw.choice([1, -1] if header is None else [1, -1, header.strip('"')])
+    assert ranked("\n".join(lines) + "\n", "--column", column, *option, *gap_options) == sorted(values, reverse=True), lines
+
+
+@pytest.mark.parametrize("option, last, value", [(DECIMAL, "2,5", 2.5), (THOUSANDS, "2,500", 2500)])
+def test_the_first_comma_may_come_late(option, last, value):
+    assert ranked("n\n" + "2\n" * 200 + last + "\n", "--column", "n", *option)[0] == value
+
+
+def test_text_with_a_comma_is_no_row_of_a_table():
+    assert ranked("1,5\nfailed, retry\n2,5\n", "--column", 1, *DECIMAL, "--missing", "any") == [2.5, 1.5]
+
+
+def test_durations_and_sizes_stay_whole():
+    assert run("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5h\n1,7h\n", check=0).out == "0\t0\t1\t1,7h\n"
+    assert "--units" in error("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5K\n2,7M\n", status=1)
+
+
+def test_a_first_amount_with_several_points_is_no_header():
+    assert ranked("1.109.864\N{EURO SIGN}\n842,5\N{EURO SIGN}\n7\N{EURO SIGN}\n", *DECIMAL) == [1109864, 842.5, 7]
+
+
+def test_a_first_number_with_a_unit_is_no_header_above_much_text():
+    assert ranked("9kg\nfailed\nfailed\n5kg\n", "--missing", "any") == [9, 5]
+
+
+def test_one_damaged_line_is_an_error_and_does_not_split_the_others():
+    assert "line 2" in error("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5\n2,5,3\n3,5\n4,5\n", status=1)
+
+
+@pytest.mark.parametrize(
+    "text, options",
+    [
+        ("1,5\n2,7\n", ["--column", 2, *DECIMAL]),
+        ("1,5\n2,7\n", ["--column", -2, *DECIMAL]),
+        ("1,5\n2,7\n", ["--column", 1, "--show", 2, *DECIMAL]),
+        ("1,5\n2,7\n", ["--column", 1, "--by", 2, *DECIMAL]),
+        ("1,500,200\n2,700,100\n", ["--column", 3, *THOUSANDS]),
+        ("1,5\n2,7\n", ["--column", 1, *THOUSANDS]),
+        ("1,2,3\n7,3,4\n", ["--column", 1, *DECIMAL]),
+        ("1,2kg,3\n7,3kg,4\n", ["--column", 1, *DECIMAL]),
+        ("1,ann\n2,bob\n", ["--column", 1, *DECIMAL]),
+        ("a1,5\na2,7\n", ["--column", -1, *DECIMAL]),
+        ("a,b\n1,5\n2\n3,7\n", ["--column", 1, *DECIMAL]),
+        ("Report\n\na,b\n1,5\n2,4\n3,7\n", ["--column", -1, *DECIMAL]),
+    ],
+)
+def test_a_table_is_still_split(text, options):
+    assert ranked(text, *options) == ranked(text, *options, "--delimiter", ",")
+
+
+@pytest.mark.parametrize("text", ["a;b;c\n1;2;3\n4;5\n6;7\n8,0\n", "1 ann\n4 bob\n6 eve\n8\n", "a b\n1 200\n4 500\n6\n8 700\n"])
+def test_a_table_with_short_lines_keeps_its_delimiter(text):
+    assert ranked(text, "--column", 1, *DECIMAL) == [8, 6, 4, 1]
+
+
+def test_fft_does_not_read_one_column_in_two_ways():
+    text = "1,5\n2,7\n1,5\n3,1\n"
+    assert answer("fft", "--column", 1, *DECIMAL, input=text) == answer("fft", "--column", 1, input=text.replace(",", "."))
+    assert "--delimiter , splits it at commas" in error("fft", "--column", "1,2", *DECIMAL, input=text, status=2)
+
+
+@pytest.mark.parametrize("header", ["", "when\n"])
+def test_a_list_of_dates_with_commas_may_have_missing_values(header):
+    text = header + "Mar 1, 2024\nNA\nNA\nMar 3, 2024\n"
+    assert run("topk", "-k", 1, "--type", "date", "--quiet", input=text, check=0).out == "0\t0\t3\tMar 3, 2024\n"
