@@ -31,8 +31,9 @@ def test_everyday_files(text, options, wanted):
     assert run("topk", "-k", 1, *options, "--quiet", "-", input=text, check=0).out == wanted
 
 
-def test_the_header_of_an_unnamed_series_gets_a_note():
-    done = run("topk", "-k", 1, "--column", 2, input=",0\n0,-10\n1,-5\n", check=0)
+@pytest.mark.parametrize("text", [",0\n0,-10\n1,-5\n", ",,0\na,x,-10\na,y,-5\n"])
+def test_the_header_of_an_unnamed_series_gets_a_note(text):
+    done = run("topk", "-k", 1, "--column", -1, input=text, check=0)
     assert done.out == "0\t0\t1\t-5\n"
     assert "line 1 was taken as the header; --header no takes it as a record" in done.err
 

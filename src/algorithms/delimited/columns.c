@@ -149,15 +149,6 @@ static int fits_whitespace_split(const table *in, int64_t position) {
     return in->dialect->delimiter != ' ' && in->dialect->bars == 0 && st_first_lines_width(&blanks, in->lines, 0) >= position;
 }
 
-/* Returns the end of the error for a position beyond line 1: the delimiter that would give the line more fields, or "". */
-static const char *suggest_delimiter(const table *in, int64_t position) {
-    const st_dialect commas = {.delimiter = ',', .line_end = in->dialect->line_end, .quotes = ST_QUOTES_LINE};
-    if (fits_whitespace_split(in, position)) return "; options.delimiter blanks splits it at whitespace";
-    if (in->dialect->fields == 1 && st_first_lines_width(&commas, in->lines, 0) >= position)
-        return "; options.delimiter , splits it at commas";
-    return "";
-}
-
 static st_status find_position(const table *in, const wanted *name, int64_t *position) {
     char list[160];
     *position = read_position(name->text, name->length);
@@ -168,7 +159,8 @@ static st_status find_position(const table *in, const wanted *name, int64_t *pos
         return st_fail(ST_E_ARGUMENT, "options.%s: there is no field %lld, line %lld of %s has %lld: %s%s", name->option,
                        (long long)*position, (long long)in->lines->records[0].line, in->file,
                        (long long)st_first_lines_width(in->dialect, in->lines, 0) + in->dialect->has_row_names - 2 * outer,
-                       list_line_1(in, list, sizeof list), suggest_delimiter(in, *position));
+                       list_line_1(in, list, sizeof list),
+                       fits_whitespace_split(in, *position) ? "; options.delimiter blanks splits it at whitespace" : "");
     *position += outer - 1;
     return ST_OK;
 }

@@ -103,9 +103,13 @@ static int has_index(const line_1 *line, const column_counts *columns) {
     return line->kinds[0] == ST_LOOKS_MISSING && columns[0].kinds[ST_LOOKS_MISSING] == 0;
 }
 
-/* Whether line 1 is ",0", which pandas writes above a Series without a name. */
+/* Whether line 1 is ",0", which pandas writes above a Series without a name. Each further level of the index adds a comma. */
 static int is_unnamed_series(const line_1 *line, const column_counts *columns) {
-    return line->count == 2 && has_index(line, columns) && line->kinds[1] == ST_LOOKS_NUMBER && line->numbers[1] == 0;
+    const int last = sampled_fields(line) - 1;
+    for (int i = 1; i < last; i++) {
+        if (line->kinds[i] != ST_LOOKS_MISSING) return 0;
+    }
+    return last > 0 && has_index(line, columns) && line->kinds[last] == ST_LOOKS_NUMBER && line->numbers[last] == 0;
 }
 
 /*
@@ -174,7 +178,7 @@ static int is_ranked_number(const line_1 *line, const column_counts *columns, in
     return !is_year(line->numbers[ranked]) || !numbers || (!is_word && columns[ranked].years > 0);
 }
 
-/* Whether the ranked field of line 1 is a number with a unit above others, or is a duration such as 12h and the line's only field. */
+/* Whether the ranked field of line 1 has a unit, as cells below it do, or is a duration such as 12h and the line's only field. */
 static int is_ranked_measure(const line_1 *line, const column_counts *columns, int64_t ranked) {
     if (ranked < 0 || ranked >= sampled_fields(line) || line->kinds[ranked] != ST_LOOKS_MEASURED) return 0;
     return columns[ranked].kinds[ST_LOOKS_MEASURED] > 0 || (line->durations[ranked] && line->count == 1);
