@@ -54,13 +54,12 @@ static int append(st_signal *signal, const st_input *input, st_signal *column, i
 static void keep_layout(st_signal *signal, st_delimited_options *options, const st_delimited_info *found) {
     if (found->fields == 0) return;
     options->skip_lines = found->table_line - 1;
-    /* A file of one column may have no delimiter. 0 would detect one again, and might split its numbers at their commas. */
-    options->delimiter = found->delimiter != 0 ? found->delimiter : '\t';
+    options->delimiter = found->delimiter;
     options->header = found->has_header ? ST_HEADER_YES : ST_HEADER_NO;
     signal->interval = found->sample_interval;
 }
 
-static int read_column(st_signal *signal, st_input *table, const char *name, int64_t rows) {
+static int read_column(st_signal *signal, st_input *table, const char *name, int64_t rows, int is_only) {
     st_input_options options = table->options;
     st_signal column = {.command = signal->command};
     st_input input;
@@ -68,6 +67,12 @@ static int read_column(st_signal *signal, st_input *table, const char *name, int
     options.format = ST_INPUT_FORMAT_TEXT;
     options.defers_text = 0;
     int status = st_input_open(&input, &options);
+    /* The reader is asked for one column at a time, so it may take 1,5 for one number although the command wants several columns. */
+    if (status == ST_CLI_OK && !is_only && input.about.fields == 1 && input.about.delimiter == 0) {
+        st_input_close(&input);
+        options.text.delimiter = ',';
+        status = st_input_open(&input, &options);
+    }
     input.repeated_headers = table->repeated_headers; /* one note is enough */
     if (status == ST_CLI_OK && rows == 0) keep_layout(signal, &table->options.text, &input.about);
     if (status == ST_CLI_OK) status = st_signal_read(&column, &input);
@@ -84,7 +89,8 @@ int st_signal_read_table(st_signal *signal, st_input *table) {
     int64_t rows = 0;
     for (char *name = list, *rest; name != NULL && status == ST_CLI_OK; name = rest) {
         rest = cut_first(table, name);
-        status = rows < ST_SIGNAL_COLUMNS ? read_column(signal, table, name, rows++)
+        const int is_only = rows == 0 && rest == NULL && table->options.time_column == NULL;
+        status = rows < ST_SIGNAL_COLUMNS ? read_column(signal, table, name, rows++, is_only)
                                           : st_cli_usage(signal->command, "--column: names more than %d columns", ST_SIGNAL_COLUMNS);
     }
     free(list);

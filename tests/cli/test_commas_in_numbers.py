@@ -60,7 +60,19 @@ def test_a_first_number_with_a_unit_is_no_header_above_much_text():
 
 
 def test_one_damaged_line_is_an_error_and_does_not_split_the_others():
-    assert "line 2" in error("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5\n2,5,3\n3,5\n4,5\n", status=1)
+    message = run("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5\n2,5,3\n3,5\n4,5\n", check=1).err
+    assert "line 2" in message
+    assert "--delimiter , splits lines at them" in message
+
+
+def test_bounds_are_no_rows_of_a_table():
+    assert ranked("<0,1\n1,5\n<0,1\n3,75\n", "--column", 1, *DECIMAL, "--missing", "any", "--header", "no") == [3.75, 1.5]
+
+
+@pytest.mark.parametrize("space", [" ", "\N{NO-BREAK SPACE}", "\N{NARROW NO-BREAK SPACE}"])
+def test_spaces_may_separate_thousands(space):
+    text = "Prix\n1 234,5\n12,25\n3 000\n2 000,5\n".replace(" ", space)
+    assert ranked(text, "--column", "Prix", *DECIMAL) == [3000, 2000.5, 1234.5, 12.25]
 
 
 @pytest.mark.parametrize(
@@ -75,6 +87,13 @@ def test_one_damaged_line_is_an_error_and_does_not_split_the_others():
         ("1,2,3\n7,3,4\n", ["--column", 1, *DECIMAL]),
         ("1,2kg,3\n7,3kg,4\n", ["--column", 1, *DECIMAL]),
         ("1,ann\n2,bob\n", ["--column", 1, *DECIMAL]),
+        ("1,500\n2,700\n", ["--column", -1, "--by", 1, *THOUSANDS]),
+        ("1,5\n2,7\n", ["--column", 1, "--show", -1, *DECIMAL]),
+        ("t,Sensor 1\n1,500\n2,600\n3,700\n4\n", ["--column", -1, *THOUSANDS]),
+        ("2022,2023\n100,200\n300,400\n", ["--column", -1, "--header", "yes", *DECIMAL]),
+        ("1,500\n2,\n3,700\n", ["--column", -1, *THOUSANDS]),
+        ("1,5\n2,NA\n3,7\n", ["--column", 1, *DECIMAL]),
+        ("1,5\n2,ann\n3,bob\n", ["--column", 1, *DECIMAL]),
         ("a1,5\na2,7\n", ["--column", -1, *DECIMAL]),
         ("a,b\n1,5\n2\n3,7\n", ["--column", 1, *DECIMAL]),
         ("Report\n\na,b\n1,5\n2,4\n3,7\n", ["--column", -1, *DECIMAL]),
@@ -89,10 +108,16 @@ def test_a_table_with_short_lines_keeps_its_delimiter(text):
     assert ranked(text, "--column", 1, *DECIMAL) == [8, 6, 4, 1]
 
 
-def test_fft_does_not_read_one_column_in_two_ways():
-    text = "1,5\n2,7\n1,5\n3,1\n"
-    assert answer("fft", "--column", 1, *DECIMAL, input=text) == answer("fft", "--column", 1, input=text.replace(",", "."))
-    assert "--delimiter , splits it at commas" in error("fft", "--column", "1,2", *DECIMAL, input=text, status=2)
+SIGNAL = "1,5\n2,7\n3,5\n4,1\n"
+
+
+def test_fft_keeps_its_only_column_whole():
+    assert answer("fft", "--column", 1, *DECIMAL, input=SIGNAL) == answer("fft", "--column", 1, input=SIGNAL.replace(",", "."))
+
+
+@pytest.mark.parametrize("options", [["--column", "1,2"], ["--column", -1, "--time", 1]])
+def test_fft_splits_for_a_second_column(options):
+    assert run("fft", *options, *DECIMAL, input=SIGNAL, check=0).out == run("fft", *options, input=SIGNAL, check=0).out
 
 
 @pytest.mark.parametrize("header", ["", "when\n"])

@@ -121,7 +121,7 @@ int st_has_apostrophe_groups(const char *text, size_t length) {
  * with a symbol ($5), and -1 if the text is not a number with a unit.
  */
 static int classify_with_unit(const char *text, size_t length) {
-    /* Without a unit, 1.109.864 may be a version or part of an IP address, so st_number_marks rejects it. */
+    /* st_number_marks rejects 1.109.864, which may be a version. With a unit it is a number, so these rules are tried too. */
     static const st_cell_rules with_points = {.cells = ST_CELLS_NUMBERS, .decimal = ',', .thousands = '.'};
     char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     uint64_t measure;

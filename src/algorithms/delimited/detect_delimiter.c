@@ -174,43 +174,61 @@ OWN_FRAME int is_list_of_cells(st_dialect *dialect, const st_plain_text *text) {
     return found > 0 && found + missing >= lines.count - 1; /* one line, such as a header, need not be a value */
 }
 
-/* Whether a line is one number, perhaps with a unit, and has its separators where the options allow them: 1,5% but not 1,2,3 or 7 120. */
+static void note_commas_in_numbers(st_dialect *dialect) {
+    st_dialect_note(dialect, "commas were taken as part of the numbers; options.delimiter , splits lines at them");
+}
+
+/* Whether a line is one number, perhaps with a unit, and has its commas where the options allow them: 1,5% or <0,1, but not 1,2,3. */
 static int is_one_number(const st_dialect *dialect, st_plain_field line) {
     char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     uint64_t measure;
     double seconds;
-    /* The number format is detected after the delimiter. So allow sizes, and points that separate thousands, as in 1.234,5. */
+    if (line.length > 1 && st_is_one_of(line.text[0], "<>")) line.text++, line.length--;
+    /* The number format is detected after the delimiter. So allow sizes, and the thousands separators of 1.234,5 and 1 234,5. */
     st_cell_rules rules = dialect->cells;
     if (rules.cells == ST_CELLS_NUMBERS) rules.cells = ST_CELLS_UNITS;
-    if (rules.decimal == ',' && rules.thousands == 0) rules.thousands = '.';
     const st_plain_field number = {.text = bare, .length = st_measure_take(line.text, line.length, bare, &measure)};
+    if (rules.decimal == ',' && st_number_marks(&number, NULL) == ST_MARKS_DECIMAL_COMMA) return 1;
     return st_cell_kind(&rules, line) == ST_CELL_NUMBER || st_cell_kind(&rules, number) == ST_CELL_NUMBER ||
            st_duration_read(line.text, line.length, rules.decimal, 0, &seconds);
 }
 
+/* Whether the options select more columns than a whole line gives. The first and the last, as in by=1 and column=-1, count as two. */
+static int selects_several(const st_delimited_options *options, const st_first_lines *whole_lines, const st_dialect *dialect) {
+    const char *const lists[] = {options->show, options->by};
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        if (st_has_position(lists[i]) && (lists[i][0] == '-') != (options->column[0] == '-')) return 1;
+    }
+    return !st_columns_exist(options, whole_lines, dialect);
+}
+
 /*
- * Whether the text is one column of numbers with commas, such as 1,5 or $1,200. A word without a comma fits a table just as well, so it
- * does not count. A header such as name,price shows a table, and so do lines such as ann,5 or "7 12", and options that select a second
- * column.
+ * Whether the text is one column of numbers with commas, such as 1,5 or $1,200. It is a table if the options select several columns, if
+ * its header has a comma, or if a line such as 2,NA has a missing field. Otherwise the lines with a comma vote, and a few rows such as
+ * ann,5 among numbers only get a note. If no line has a comma, a line such as "7 12" leaves the decision to st_whitespace_try.
  */
 OWN_FRAME int is_column_of_numbers(const st_delimited_options *options, st_dialect *dialect, const st_plain_text *text) {
     st_first_lines lines;
-    int has_number = 0, numbers = 0, rows = 0;
+    int is_below_header = 0, has_words = 0, numbers = 0, rows = 0;
     st_first_lines_split(dialect, 0, ST_QUOTES_LINE, text, &lines);
-    if (lines.count == 0 || !st_columns_exist(options, &lines, dialect)) return 0;
+    if (lines.count == 0 || selects_several(options, &lines, dialect)) return 0;
     st_first_lines_split(dialect, ',', ST_QUOTES_LINE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
-        const int has_comma = st_first_lines_width(dialect, &lines, i) > 1;
-        if (is_one_number(dialect, st_line_at(&lines, i))) {
-            has_number = 1;
-            numbers += has_comma;
-        } else if (has_comma || st_words_at(&lines, i) > 1) {
-            const int has_value = st_line_has_value(dialect, &lines, i) || st_line_has_value(&st_words, &lines, i);
-            if (has_comma && !has_value && !has_number) return 0; /* a header, perhaps below a title */
-            rows += has_value;
+        const int is_number = (i > 0 || options->header != ST_HEADER_YES) && is_one_number(dialect, st_line_at(&lines, i));
+        is_below_header |= is_number;
+        if (st_first_lines_width(dialect, &lines, i) == 1) {
+            has_words |= !is_number && st_words_at(&lines, i) > 1 && st_line_has_value(&st_words, &lines, i);
+        } else if (is_number) {
+            numbers++;
+        } else {
+            if (!is_below_header || st_cell_kind(&dialect->cells, st_field_at(dialect, &lines, i, 1)) == ST_CELL_MISSING) return 0;
+            rows += st_line_has_value(dialect, &lines, i);
         }
     }
-    return rows == 0 || are_few(rows, rows + numbers);
+    if (numbers + rows == 0) return !has_words;
+    if (!are_few(rows, rows + numbers)) return 0;
+    if (rows > 0) note_commas_in_numbers(dialect);
+    return 1;
 }
 
 /*
@@ -343,7 +361,7 @@ static char reconsider_comma(const st_plain_text *text, st_dialect *dialect) {
     for (const char *other = "\t;|"; *other != '\0'; other++) {
         if (!keeps_numbers_intact(dialect, text, *other)) continue;
         if (!is_comma_delimited(dialect, text)) {
-            st_dialect_note(dialect, "commas were taken as part of the numbers; options.delimiter , splits lines at them");
+            note_commas_in_numbers(dialect);
             return *other;
         }
         st_dialect_note(dialect, "fields were split at commas, which may be part of the numbers; options.delimiter overrides this");
