@@ -66,6 +66,7 @@ def test_writes_that_pytorch_accepts_reach_the_base_of_an_expanded_tensor(statem
     "e.relu_()", "F.leaky_relu(e, inplace=True)", "e.cumsum_(1)", "e.data.uniform_()", "e.data.normal_()", "e.masked_scatter_(mask, rows)",
     "e.index_add_(1, i, rows[:, :2])", "e.scatter_(1, i[:, None], 7)", "e.put_(i, rows[0, :2])", "st.add(rows, 1, out=e)",
     "e.view(6)[0] = 7", "base.unfold(0, 2, 1).view(4)[1] = 7", "e.view(6).view(2, 3).t().view(6).zero_()",
+    "st.topk(numpy.arange(9, dtype='f4'), 6, out=(e.view(6).data, None))",
     "e.view(6).data.uniform_()", "e[:, :2] = e[:, 1:]", "st.sum(rows, 1, out=e[:, 0])",
 ])
 def test_other_writes_to_elements_that_share_memory_raise(statement, requires_grad):
@@ -252,6 +253,19 @@ def test_a_copy_notices_a_write_that_ends_while_it_is_read():
             while not writing.done():
                 flat[0].item()
             assert flat.equal(y.t().reshape(-1))
+
+
+@pytest.mark.parametrize("parts", ["v[:2], v[4:]", "v[:2], y.t().view(6)[4:]", "v[:2], y[2]", "y[2], v[:2]"])
+@pytest.mark.parametrize("is_exported", [False, True])
+def test_a_selection_from_an_array_fills_two_outputs_of_one_source(parts, is_exported):
+    y = st.zeros(3, 2, dtype=st.int64)
+    v = y.t().view(6)
+    if is_exported:
+        v.numpy()
+    values, indices = eval(parts)
+    found = st.topk(numpy.array([5, 9, 7, 8]), 2, out=(values, indices))
+    assert found.values is values and found.indices is indices
+    assert (values.tolist(), indices.tolist(), y.sum().item()) == ([9, 8], [1, 3], 21)
 
 
 def test_backward_rejects_a_selection_from_an_array_into_a_saved_tensor():

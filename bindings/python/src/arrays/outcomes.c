@@ -7,6 +7,7 @@
 
 #include "arrays/gpu_arrays.h"
 #include "common/arguments.h"
+#include "common/callbacks.h"
 
 int st_py_outcome_make(st_py_state *state, const st_py_array *like, st_dtype dtype, int32_t dims, const int64_t *shape, st_py_outcome *outcome) {
     outcome->is_callers = 0;
@@ -54,13 +55,29 @@ static int check_shape(const st_py_array *array, const char *name, int32_t dims,
     return -1;
 }
 
+/* Returns a new reference to what the call fills. A copy that `view` made is exchanged whole with its source, so it gets a temporary. */
+static PyObject *destination_for(const st_py_state *state, PyObject *given) {
+    PyObject *is_linked = st_py_is_tensor(state, given) ? PyObject_CallMethod(given, "_follow_source", NULL) : Py_NewRef(Py_False);
+    if (is_linked == NULL) return NULL;
+    PyObject *destination = is_linked == Py_True ? PyObject_CallMethod(given, "clone", NULL) : Py_NewRef(given);
+    Py_DECREF(is_linked);
+    return destination;
+}
+
 int st_py_outcome_take(st_py_state *state, const st_py_array *like, PyObject *given, const char *name, st_dtype dtype, int32_t dims,
                        const int64_t *shape, st_py_outcome *outcome) {
     st_py_array *array = &outcome->array;
-    if ((like->is_on_gpu ? st_py_gpu_open_output(state, like, given, name, array) : st_py_array_import(state, given, name, 1, array)) < 0)
+    PyObject *filled = destination_for(state, given);
+    if (filled == NULL) return -1;
+    const int status =
+        like->is_on_gpu ? st_py_gpu_open_output(state, like, filled, name, array) : st_py_array_import(state, filled, name, 1, array);
+    if (status < 0) {
+        Py_DECREF(filled);
         return -1;
+    }
     outcome->is_callers = 1;
-    outcome->object = Py_NewRef(given);
+    outcome->object = filled;
+    outcome->view_copy = filled != given ? Py_NewRef(given) : NULL;
     if (array->dtype != dtype && !(dtype == ST_I64 && array->dtype == ST_I32)) {
         PyErr_Format(PyExc_TypeError, "%s: has dtype %s; the result has %s%s", name, st_py_dtype_name(array->dtype), st_py_dtype_name(dtype),
                      dtype == ST_I64 ? " or int32" : "");
@@ -102,6 +119,12 @@ PyObject *st_py_outcome_finish(const st_py_state *state, const st_py_array *like
     st_py_array_release(&outcome->array);
     if (!outcome->is_callers || !PyObject_TypeCheck(object, state->value)) return object;
 
+    if (outcome->view_copy != NULL) {
+        PyObject *stored = PyObject_CallMethod(outcome->view_copy, "copy_", "N", object);
+        Py_DECREF(outcome->view_copy);
+        return stored;
+    }
+
     /* A tensor was written through its buffer, which autograd and the copies that `view` made do not notice. */
     PyObject *none = PyObject_CallMethod(object, "_changed", NULL);
     if (none == NULL) Py_CLEAR(object);
@@ -112,6 +135,7 @@ PyObject *st_py_outcome_finish(const st_py_state *state, const st_py_array *like
 void st_py_outcome_drop(st_py_outcome *outcome) {
     if (outcome->object == NULL) return;
     if (outcome->is_callers || outcome->array.is_on_gpu) st_py_array_release(&outcome->array);
+    if (outcome->is_callers) Py_XDECREF(outcome->view_copy);
     Py_CLEAR(outcome->object);
 }
 

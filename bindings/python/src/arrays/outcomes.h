@@ -8,6 +8,7 @@
 typedef struct st_py_outcome {
     PyObject *object; /* owned */
     int32_t is_callers;
+    PyObject *view_copy; /* only if is_callers: the tensor for which `object` is a temporary, owned; or NULL */
     st_py_array array; /* of a new array: data, dtype, shape and strides alone */
 } st_py_outcome;
 

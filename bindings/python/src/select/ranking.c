@@ -299,8 +299,12 @@ static PyObject *answer(PyObject *module, const question *asked) {
     } else if (is_ready && asked->is_explained) {
         result = st_py_explain_selection(state, &made.selection, made.x.copy != NULL || made.rows.gathered != NULL);
     } else if (is_ready && run(state, asked, &made) == 0) {
-        PyObject *values = finish(state, &made, &made.values, !is_absent(asked->out));
-        PyObject *items[] = {values, values == NULL ? NULL : finish(state, &made, &made.indices, !is_absent(asked->out))};
+        /* A copy that `view` made comes last: the other output may be a part of its source, whose write must be announced first. */
+        const int first = is_callers(&made.values) && made.values.view_copy != NULL;
+        st_py_outcome *const outcomes[] = {&made.values, &made.indices};
+        PyObject *items[] = {NULL, NULL};
+        items[first] = finish(state, &made, outcomes[first], !is_absent(asked->out));
+        if (items[first] != NULL) items[!first] = finish(state, &made, outcomes[!first], !is_absent(asked->out));
         result = st_py_named_tuple(state->topk, 2, items);
     }
     st_py_outcome_drop(&made.indices);
