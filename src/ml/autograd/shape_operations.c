@@ -59,6 +59,7 @@ st_value *st_value_reshape(st_value *x, int32_t axes, const int64_t *given) {
     result = st_record(tape, &reshape_operation, 1, &x, x->tensor.dtype, axes, shape);
     result->reads = ST_READS_INDICES;
     if (st_is_error_value(result)) return result;
+    result->is_lasting = 1; /* as if the strides had allowed a view */
     if (x->device != NULL) return copy_on_device(result, x);
     st_copy_strided(tape, st_size_of(x), x->tensor.axes, x->tensor.shape, x->gaps->strides, x->gaps->elements, result->tensor.elements);
     return result;

@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """A write through a view reaches its source, also if ``view`` had to copy or if elements share memory, or else it raises."""
 import gc
+import os
 import random
+import subprocess
+import sys
+import threading
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 
@@ -155,7 +159,7 @@ def random_writes(seed, needs_copy):
     source = base[:] if needs_copy else base.t()
     held, total = [source, source.t().view(-1)], w.sum()
     for _ in range(8):
-        x, operand, step = draw.choice(held), draw.choice([w[0, 1], 0.5]), draw.randrange(6)
+        x, operand, step = draw.choice(held), draw.choice([w[0, 1], 0.5]), draw.randrange(7)
         if step == 0:
             held.append(source.t().view(2, 6))
         elif step == 1:
@@ -164,7 +168,9 @@ def random_writes(seed, needs_copy):
             x *= operand
         elif step == 3:
             x[draw.randrange(len(x))] = operand
-        elif step == 4 and len(held) > 1:
+        elif step == 4:
+            x.data.add_(1)
+        elif step == 5 and len(held) > 1:
             held.pop()
         else:
             total = total + (x + 1).sin().sum()
@@ -244,6 +250,23 @@ def test_threads_write_to_separate_parts_of_copies(write):
     assert y.min().item() == y.max().item() == 30
 
 
+@pytest.mark.parametrize("write", ["part.copy_(ones)", "part._store(ones, None)"])
+def test_no_thread_gets_between_a_write_to_a_copy_and_its_writing_back(write):
+    y, may_start = st.zeros(1000, 1000), threading.Event()
+    names, last = {"part": y.t().view(-1)[:-1], "ones": st.ones(y.numel() - 1)}, y.t().view(-1)[-1:]
+    thread, interval = threading.Thread(target=lambda: may_start.wait() and last.fill_(1)), sys.getswitchinterval()
+    sys.setswitchinterval(100)  # so the thread runs only when this one releases the GIL
+    try:
+        thread.start()
+        may_start.set()
+        for _ in range(50):
+            exec(write, names)
+    finally:
+        sys.setswitchinterval(interval)
+    thread.join()
+    assert y.min().item() == 1
+
+
 def test_a_copy_notices_a_write_that_ends_while_it_is_read():
     y = st.zeros(1000, 1000)
     flat = y.t().view(-1)
@@ -266,6 +289,44 @@ def test_a_selection_from_an_array_fills_two_outputs_of_one_source(parts, is_exp
     found = st.topk(numpy.array([5, 9, 7, 8]), 2, out=(values, indices))
     assert found.values is values and found.indices is indices
     assert (values.tolist(), indices.tolist(), y.sum().item()) == ([9, 8], [1, 3], 21)
+
+
+def test_the_graph_of_a_copy_outlasts_backward_and_unrecorded_writes():
+    weight, seen = nn.Parameter(st.ones(2, 3)), []
+    flat = weight.t().view(6)
+    flat.register_hook(seen.append)
+    for _ in range(2):
+        flat.sum().backward()
+        flat.sum().backward()
+        with st.no_grad():
+            weight += 1
+    assert len(seen) == 4 and weight.grad.tolist() == [[4] * 3] * 2
+
+
+WRITER_AND_READER = """
+import sys, threading, spiraltorch as st
+sys.setswitchinterval(1e-5)
+weight = st.ones(192, 192, requires_grad=True)
+flat = weight.t().view(-1)
+columns, is_done = flat.view(192, 192).t(), threading.Event()
+
+def write():
+    with st.no_grad():
+        while not is_done.is_set():
+            weight.mul_(1)
+
+writer = threading.Thread(target=write, daemon=True)
+writer.start()
+for _ in range(3000):
+    st.cat([flat, flat, *(columns[0] for _ in range(3)), *[flat[:1]] * 200])
+is_done.set()
+writer.join()
+"""
+
+
+def test_a_copy_can_be_read_while_another_thread_writes_to_its_source():
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
+    assert subprocess.run([sys.executable, "-c", WRITER_AND_READER], env=environment, timeout=300).returncode == 0
 
 
 def test_backward_rejects_a_selection_from_an_array_into_a_saved_tensor():
@@ -330,11 +391,13 @@ def test_a_gradient_stays_the_same_object_when_its_module_is_converted():
 
 @pytest.mark.parametrize("write, is_rejected", [
     ("x.add_(1)", True), ("v.add_(1)", True), ("x.data.add_(1)", False), ("v.data.add_(1)", False)])
-def test_backward_rejects_the_same_writes_as_for_a_view(write, is_rejected):
-    x, w = st.ones(2, 3), st.ones((), requires_grad=True)
+@pytest.mark.parametrize("requires_grad", [False, True])
+def test_backward_rejects_the_same_writes_as_for_a_view(write, is_rejected, requires_grad):
+    x, w = st.ones(2, 3, requires_grad=requires_grad), st.ones((), requires_grad=True)
     v = x.t().view(6)
     losses = (x * w).sum(), (v * w).sum()
-    exec(write)
+    with st.no_grad():
+        exec(write)
     assert x.sum().item() == v.sum().item() == 12
     for loss in losses:
         if is_rejected:

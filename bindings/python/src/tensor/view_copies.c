@@ -29,7 +29,8 @@ struct st_py_source {
     st_py_value *copy; /* the result of `view`, which carries the gradient; borrowed, or NULL */
     /* The two memories when they last had the same elements. */
     st_storage_info of_source, of_copy;
-    uint64_t replays; /* state->replays at that time */
+    uint64_t replays;    /* state->replays at that time */
+    uint64_t generation; /* that of the source's base at that time */
 };
 
 static st_storage_info storage_of(const st_py_value *object) { return st_py_storage_info(object->value); }
@@ -44,6 +45,7 @@ static void note_exchange(const st_py_value *link) {
     link->source->of_source = storage_of(link->source->view);
     link->source->of_copy = storage_of(link);
     link->source->replays = link->state->replays;
+    link->source->generation = st_py_root_of(link->source->view)->generation;
 }
 
 /* ---- making and cutting links ----------------------------------------------------------------------------------------- */
@@ -152,14 +154,18 @@ static st_value *shaped_like(st_value *x, const st_py_value *like) {
 /* Returns a detached alias to write to. Backward passes reject a write to one side exactly if they reject that to the other. */
 static st_value *alias_for_write(st_value *x, int is_checked) { return is_checked ? st_value_share(x) : st_value_data(x); }
 
-/* Copies the source's elements. Like a view, the copy is then derived from the source again, in any grad mode. */
-static int read_source(st_py_value *link, int is_checked) {
+/*
+ * Copies the source's elements. After a recorded write, the copy is derived from the source again, in any grad mode, like a view. After any
+ * other, only its elements may change: such a write can end at any time in another thread, while calls are using the copy's values.
+ */
+static int read_source(st_py_value *link, int is_recorded) {
     st_py_state *state = link->state;
     st_py_value *view = link->source->view, *copy = link->source->copy;
     st_value *elements = st_py_current(view);
     if (elements == NULL) return -1;
     const st_storage_info before = storage_of(view);
-    const int is_derived = is_checked && copy != NULL && st_value_wants_gradient(elements) && !is_variable(copy->value);
+    const int is_checked = before.version != link->source->of_source.version;
+    const int is_derived = is_recorded && copy != NULL && st_value_wants_gradient(elements) && !is_variable(copy->value);
 
     st_tape_set_recording(state->tape, is_derived);
     st_value *memory = alias_for_write(link->value, is_checked), *target = shaped_like(memory, view);
@@ -196,7 +202,7 @@ int st_py_follow_source(st_py_value *object) {
             if (outcome < 0) return -1;
         }
         while (is_outdated(source))
-            if (read_source(object->link, storage_of(source->view).version != source->of_source.version) < 0) return -1;
+            if (read_source(object->link, st_py_root_of(source->view)->generation != source->generation) < 0) return -1;
         if (!is_held(source)) cut(source);
     }
     if (source_of(object) != NULL) return 0;
