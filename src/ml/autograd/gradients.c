@@ -36,6 +36,11 @@ static int leave_recorded(st_value *input, size_t bytes) {
     return 1;
 }
 
+/* A recorded write may have moved the shared gradient to a copy, but the gradient stays in the memory that it left. */
+static st_value *shared_place(const st_value *leaf) {
+    return leaf->shared_gradient->successor != NULL ? leaf->shared_gradient->successor : leaf->shared_gradient;
+}
+
 static void *gradient_memory(st_tape *tape, st_value *input) {
     const size_t bytes = st_bytes_of(input);
     if (!leave_recorded(input, bytes)) return NULL;
@@ -46,6 +51,10 @@ static void *gradient_memory(st_tape *tape, st_value *input) {
         st_gradient_point(input, memory);
         input->is_clean = 0;
     }
+
+    /* Hooks may use this memory before the pass reaches the leaf and publishes its gradient, so copies of it must notice the write now. */
+    st_storage *storage = input->shared_gradient != NULL ? shared_place(input)->storage : NULL;
+    if (storage != NULL) storage->written = st_tape_tick(input->tape);
     return input->gradient.elements;
 }
 
@@ -176,11 +185,6 @@ void st_gradient_attach(st_value *leaf, st_value *gradient) {
     leaf->gradient_state = ST_WHOLE_GRADIENT;
     st_gradient_point(leaf, elements);
     st_gradient_refresh(leaf);
-}
-
-/* A recorded write may have moved the shared gradient to a copy, but the gradient stays in the memory that it left. */
-static st_value *shared_place(const st_value *leaf) {
-    return leaf->shared_gradient->successor != NULL ? leaf->shared_gradient->successor : leaf->shared_gradient;
 }
 
 static st_status copy_staged(st_value *leaf, int publishes) {

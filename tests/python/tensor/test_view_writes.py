@@ -366,6 +366,14 @@ def test_a_gradient_in_a_copy_that_view_made_behaves_like_one_in_a_view(assignme
     assert results[0] == pytest.approx(results[1], abs=1e-5)
 
 
+@pytest.mark.parametrize("order", [1, -1])
+def test_backward_fills_one_gradient_in_a_source_and_one_in_its_copy(order):
+    y, (p, q) = st.zeros(2, 2), [nn.Parameter(st.ones(2)) for _ in range(2)][::order]
+    p.grad, q.grad = y[0], y.t().view(4)[1::2]
+    (p * 2 + q * 3).sum().backward()
+    assert y.tolist() == [[2, 2], [3, 3]]
+
+
 def test_a_gradient_in_a_copy_lets_go_of_the_source_with_its_leaf():
     leaf, source = st.ones(6, requires_grad=True), st.zeros(3, 2)
     leaf.grad = source.t().view(6)
