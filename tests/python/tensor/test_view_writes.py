@@ -220,7 +220,8 @@ def test_a_step_reaches_all_parameters_in_copies_of_one_source(parts, optimizer)
     assert results[0] == pytest.approx(results[1], abs=1e-5)
 
 
-@pytest.mark.parametrize("parts", ["y.t().view(6).split(3)", "y.t().view(6)[:3], y.t().view(6)[3:]", "y.t().view(6)[:3], y.t()[1]"])
+@pytest.mark.parametrize("parts", ["y.t().view(6).split(3)", "y.t().view(6)[:3], y.t().view(6)[3:]", "y.t().view(6)[:3], y.t()[1]",
+                                   "y.t()"])
 def test_a_step_reaches_the_source_of_its_state(parts):
     results = []
     for needs_copy in True, False:
@@ -233,6 +234,14 @@ def test_a_step_reaches_the_source_of_its_state(parts):
             y *= 2
         results.append(st.cat([y.flatten(), parameter]).tolist())
     assert results[0] == pytest.approx(results[1], abs=1e-5)
+
+
+def test_a_step_replaces_expanded_state():
+    parameter = nn.Parameter(st.zeros(3))
+    stepper = st.optim.SGD([parameter], 1, momentum=0.5)
+    stepper.state[parameter]["momentum_buffer"], parameter.grad = st.ones(1).expand(3), st.arange(3.0)
+    stepper.step()
+    assert parameter.tolist() == [-0.5, -1.5, -2.5]
 
 
 @pytest.mark.parametrize("write", [
