@@ -25,7 +25,7 @@ def ranked(text, *options):
 def test_a_drawn_column_stays_whole(seed):
     draw = random.Random(seed)
     option = draw.choice([DECIMAL, THOUSANDS])
-    form = draw.choice(["{}", "{}", "{}%", "${}", "{}\N{EURO SIGN}", "{}kg", "{} kg", "{} \N{EURO SIGN}"])
+    form = draw.choice(["{}", "{}", "{}%", "${}", "{}\N{EURO SIGN}", "{}kg", "{} kg", "EUR {}", "{} \N{EURO SIGN}"])
     gap, gap_options = draw.choice([("NA", []), ("-", []), ("?", ["--null", "?"]), ("failed", ["--missing", "any"])])
     header = draw.choice([None, "price", '"price"', "price" if " " in form else "net price"])
     low, high = draw.choice([(4, 400), (4, 40_000), (4_000, 9_000_000)])
@@ -47,7 +47,7 @@ def test_text_with_a_comma_is_no_row_of_a_table():
 
 
 def test_durations_and_sizes_stay_whole():
-    assert run("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5h\n1,7h\n", check=0).out == "0\t0\t1\t1,7h\n"
+    assert run("topk", "-k", 1, "--column", 1, *DECIMAL, input="0m1,5s\n0m1,7s\n", check=0).out == "0\t0\t1\t0m1,7s\n"
     assert "--units" in error("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5K\n2,7M\n", status=1)
 
 
@@ -63,6 +63,12 @@ def test_one_damaged_line_is_an_error_and_does_not_split_the_others():
     message = run("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5\n2,5,3\n3,5\n4,5\n", check=1).err
     assert "line 2" in message
     assert "--delimiter , splits lines at them" in message
+
+
+def test_a_number_that_ends_in_a_comma_gets_a_note():
+    done = run("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5\n2,\n3,7\n", check=0)
+    assert done.out == "0\t0\t2\t3.7\n"
+    assert "--delimiter , splits lines at them" in done.err
 
 
 def test_bounds_are_no_rows_of_a_table():
@@ -94,6 +100,12 @@ def test_spaces_may_separate_thousands(space):
         ("1,500\n2,\n3,700\n", ["--column", -1, *THOUSANDS]),
         ("1,5\n2,NA\n3,7\n", ["--column", 1, *DECIMAL]),
         ("1,5\n2,ann\n3,bob\n", ["--column", 1, *DECIMAL]),
+        ("1,500\n2,failed\n3,700\n4,800\n", ["--column", -1, "--missing", "any", *THOUSANDS]),
+        ("1,5\n2,-3\n3,7\n4,8\n", ["--column", -1, *DECIMAL]),
+        ("INV-100,500\nINV-101,900\n", ["--column", -1, *THOUSANDS]),
+        ("SKU100,5\nSKU101,7\n", ["--column", -1, *DECIMAL]),
+        ("1,3m20s\n2,2m15s\n", ["--column", 1, *DECIMAL]),
+        ("1,120\n2,13\n3,98\n", ["--column", -1, *THOUSANDS]),
         ("a1,5\na2,7\n", ["--column", -1, *DECIMAL]),
         ("a,b\n1,5\n2\n3,7\n", ["--column", 1, *DECIMAL]),
         ("Report\n\na,b\n1,5\n2,4\n3,7\n", ["--column", -1, *DECIMAL]),

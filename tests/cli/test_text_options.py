@@ -6,6 +6,7 @@ from cli_program import answer, error, run
 
 @pytest.mark.parametrize("text, options, wanted", [
     ("country,2021,2022\nA,10,20\nB,30,5\n", ["--column", "2022", "--show", "country"], "0\t0\tA\t20\n"),
+    ("NA,NA,0\n1,2,-5\n2,3,-6\n", ["--column", "3"], "0\t0\t0\t0\n"),
     ("x;y\n1,5;2,5\n3,75;4,5\n", ["--column", "1"], "0\t0\t1\t3.75\n"),
     ("name;score\nann;7\nbob;9\n", ["--column", "score", "--show", "name"], "0\t0\tbob\t9\n"),
     ('7\t5" pipe\n9\t"Mind" the gap\n8\tplain\n', ["--column", "1", "--show", "2"], '0\t0\t"""Mind"" the gap"\t9\n'),
@@ -31,7 +32,7 @@ def test_everyday_files(text, options, wanted):
     assert run("topk", "-k", 1, *options, "--quiet", "-", input=text, check=0).out == wanted
 
 
-@pytest.mark.parametrize("text", [",0\n0,-10\n1,-5\n", ",,0\na,x,-10\na,y,-5\n"])
+@pytest.mark.parametrize("text", [",0\n0,-10\n1,-5\n", ",,0\r\na,x,-10\r\na,y,-5\r\n"])
 def test_the_header_of_an_unnamed_series_gets_a_note(text):
     done = run("topk", "-k", 1, "--column", -1, input=text, check=0)
     assert done.out == "0\t0\t1\t-5\n"

@@ -67,9 +67,6 @@ static void count_numbers(const st_dialect *dialect, const st_first_lines *lines
     }
 }
 
-/* Whether outliers are rare enough to be ignored: fewer than half of the lines, and either a single line or at most 10% of them. */
-static int are_few(int64_t odd_lines, int64_t lines) { return 2 * odd_lines < lines && (odd_lines <= 1 || 10 * odd_lines <= lines); }
-
 /*
  * Whether only a few of the first records have a quoting error. If so, the file is just damaged, whereas a wrong delimiter causes such an
  * error in most lines that have quotes.
@@ -83,7 +80,7 @@ static int are_bad_quotes_few(const st_dialect *dialect, st_plain_text text) {
         bad++;
         st_plain_skip_line(dialect, &text);
     }
-    return are_few(bad, count);
+    return st_are_few(bad, count);
 }
 
 /*
@@ -94,7 +91,7 @@ static int is_nearly_even(const st_dialect *dialect, const st_first_lines *lines
     int frequency;
     split_result first = {0};
     const int64_t usual = st_first_lines_usual_count(dialect, lines, 0, &frequency);
-    if (usual < 2 || !are_few(lines->count - frequency, lines->count)) return 0;
+    if (usual < 2 || !st_are_few(lines->count - frequency, lines->count)) return 0;
     /* Line 1 lacks the candidate but has a space. With "3 web" above "4 web,db", the delimiter of all lines is whitespace. */
     if (dialect->fields == 1 && memchr(lines->text + lines->records[0].start, ' ', lines->records[0].length) != NULL) return 0;
     count_numbers(dialect, lines, 0, &first);
@@ -174,63 +171,6 @@ OWN_FRAME int is_list_of_cells(st_dialect *dialect, const st_plain_text *text) {
     return found > 0 && found + missing >= lines.count - 1; /* one line, such as a header, need not be a value */
 }
 
-static void note_commas_in_numbers(st_dialect *dialect) {
-    st_dialect_note(dialect, "commas were taken as part of the numbers; options.delimiter , splits lines at them");
-}
-
-/* Whether a line is one number, perhaps with a unit, and has its commas where the options allow them: 1,5% or <0,1, but not 1,2,3. */
-static int is_one_number(const st_dialect *dialect, st_plain_field line) {
-    char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
-    uint64_t measure;
-    double seconds;
-    if (line.length > 1 && st_is_one_of(line.text[0], "<>")) line.text++, line.length--;
-    /* The number format is detected after the delimiter. So allow sizes, and the thousands separators of 1.234,5 and 1 234,5. */
-    st_cell_rules rules = dialect->cells;
-    if (rules.cells == ST_CELLS_NUMBERS) rules.cells = ST_CELLS_UNITS;
-    const st_plain_field number = {.text = bare, .length = st_measure_take(line.text, line.length, bare, &measure)};
-    if (rules.decimal == ',' && st_number_marks(&number, NULL) == ST_MARKS_DECIMAL_COMMA) return 1;
-    return st_cell_kind(&rules, line) == ST_CELL_NUMBER || st_cell_kind(&rules, number) == ST_CELL_NUMBER ||
-           st_duration_read(line.text, line.length, rules.decimal, 0, &seconds);
-}
-
-/* Whether the options select more columns than a whole line gives. The first and the last, as in by=1 and column=-1, count as two. */
-static int selects_several(const st_delimited_options *options, const st_first_lines *whole_lines, const st_dialect *dialect) {
-    const char *const lists[] = {options->show, options->by};
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        if (st_has_position(lists[i]) && (lists[i][0] == '-') != (options->column[0] == '-')) return 1;
-    }
-    return !st_columns_exist(options, whole_lines, dialect);
-}
-
-/*
- * Whether the text is one column of numbers with commas, such as 1,5 or $1,200. It is a table if the options select several columns, if
- * its header has a comma, or if a line such as 2,NA has a missing field. Otherwise the lines with a comma vote, and a few rows such as
- * ann,5 among numbers only get a note. If no line has a comma, a line such as "7 12" leaves the decision to st_whitespace_try.
- */
-OWN_FRAME int is_column_of_numbers(const st_delimited_options *options, st_dialect *dialect, const st_plain_text *text) {
-    st_first_lines lines;
-    int is_below_header = 0, has_words = 0, numbers = 0, rows = 0;
-    st_first_lines_split(dialect, 0, ST_QUOTES_LINE, text, &lines);
-    if (lines.count == 0 || selects_several(options, &lines, dialect)) return 0;
-    st_first_lines_split(dialect, ',', ST_QUOTES_LINE, text, &lines);
-    for (int i = 0; i < lines.count; i++) {
-        const int is_number = (i > 0 || options->header != ST_HEADER_YES) && is_one_number(dialect, st_line_at(&lines, i));
-        is_below_header |= is_number;
-        if (st_first_lines_width(dialect, &lines, i) == 1) {
-            has_words |= !is_number && st_words_at(&lines, i) > 1 && st_line_has_value(&st_words, &lines, i);
-        } else if (is_number) {
-            numbers++;
-        } else {
-            if (!is_below_header || st_cell_kind(&dialect->cells, st_field_at(dialect, &lines, i, 1)) == ST_CELL_MISSING) return 0;
-            rows += st_line_has_value(dialect, &lines, i);
-        }
-    }
-    if (numbers + rows == 0) return !has_words;
-    if (!are_few(rows, rows + numbers)) return 0;
-    if (rows > 0) note_commas_in_numbers(dialect);
-    return 1;
-}
-
 /*
  * Whether the comma is the delimiter even though numbers may contain commas too. It must split the lines evenly, and there must be either a
  * quoted field with a comma, as in ann,"1,5", or a header such as name,price.
@@ -243,7 +183,7 @@ static int is_comma_delimited(st_dialect *dialect, const st_plain_text *text) {
 /* Whether whitespace splits the lines evenly, or nearly so, into cells that are nearly all numbers, some with a comma, as in "1 2,5". */
 static int are_fractions(st_dialect *dialect, const st_plain_text *text) {
     const split_result found = try_split(dialect, text, ' ');
-    return (found.is_even || found.is_nearly_even) && are_few(found.cells - found.numbers, found.numbers_with_comma);
+    return (found.is_even || found.is_nearly_even) && st_are_few(found.cells - found.numbers, found.numbers_with_comma);
 }
 
 /* Whether the text is tab-delimited although line 1 has no tab, because that line is a truncated record with just a number. */
@@ -290,7 +230,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
         if (punctuation.is_punctuation && punctuation.is_doubtful && doubted == 0) doubted = candidates[i];
         if (punctuation.is_punctuation) continue;
         /* Prefer this candidate to the comma if it leaves nearly all commas inside numbers, as ";" does in 7,5;ann;2021-03-04. */
-        const int yields = chosen == ',' && (comma_in_numbers || are_few(found.texts_with_comma, found.numbers_with_comma));
+        const int yields = chosen == ',' && (comma_in_numbers || st_are_few(found.texts_with_comma, found.numbers_with_comma));
         is_split |= found.fields > 1 && found.is_common && !(comma_in_numbers && candidates[i] == ',');
         const int competes = found.is_even || found.is_nearly_even || (found.is_loose && chosen != 0 && found.fields > best.fields);
         if (competes && (chosen == 0 || yields || found.numbers * best.cells > best.numbers * found.cells)) {
@@ -316,7 +256,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     if (is_log && !is_split) return ' ';
     const int may_be_blanks = !is_split && !(is_list && is_list_of_cells(dialect, text));
     if (may_be_blanks && options->thousands != ' ' && have_several_words(dialect, text)) return ' ';
-    if (comma_in_numbers && !is_list && !is_split && is_column_of_numbers(options, dialect, text)) return 0;
+    if (comma_in_numbers && !is_list && !is_split && st_is_column_of_numbers(options, dialect, text)) return 0;
     if (chosen != 0) return chosen;
     if (loosely != 0) return loosely;
     return comma_in_numbers && is_list ? 0 : ',';
@@ -361,7 +301,7 @@ static char reconsider_comma(const st_plain_text *text, st_dialect *dialect) {
     for (const char *other = "\t;|"; *other != '\0'; other++) {
         if (!keeps_numbers_intact(dialect, text, *other)) continue;
         if (!is_comma_delimited(dialect, text)) {
-            note_commas_in_numbers(dialect);
+            st_note_commas_in_numbers(dialect);
             return *other;
         }
         st_dialect_note(dialect, "fields were split at commas, which may be part of the numbers; options.delimiter overrides this");

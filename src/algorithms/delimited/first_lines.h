@@ -185,6 +185,20 @@ typedef struct st_punctuation {
  */
 st_punctuation st_punctuation_find(const st_dialect *dialect, const st_plain_text *text, char mark, int is_even, int has_numbers);
 
+/* Whether outliers are rare enough to be ignored: fewer than half of the lines, and either a single line or at most 10% of them. */
+static inline int st_are_few(int64_t odd_lines, int64_t lines) {
+    return 2 * odd_lines < lines && (odd_lines <= 1 || 10 * odd_lines <= lines);
+}
+
+/*
+ * Whether the text is one column of numbers such as 1,5 or $1,200, given options that allow commas in numbers and select a column. Adds a
+ * note if some lines leave doubt. Changes the delimiter and the quoting mode of `dialect`.
+ */
+int st_is_column_of_numbers(const st_delimited_options *options, st_dialect *dialect, const st_plain_text *text);
+
+/* Adds the note that commas were taken as part of the numbers, and not as delimiters. */
+void st_note_commas_in_numbers(st_dialect *dialect);
+
 /* Sets dialect->delimiter, which is detected unless the options give it, and the quoting mode dialect->quotes that goes with it. */
 void st_separator_find(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect);
 
