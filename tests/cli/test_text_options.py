@@ -32,7 +32,9 @@ def test_everyday_files(text, options, wanted):
     assert run("topk", "-k", 1, *options, "--quiet", "-", input=text, check=0).out == wanted
 
 
-@pytest.mark.parametrize("text", [",0\n0,-10\n1,-5\n", ",,0\r\na,x,-10\r\na,y,-5\r\n"])
+@pytest.mark.parametrize("text", [
+    ",0\n0,-10\n1,-5\n", ",,0\r\na,x,-10\r\na,y,-5\r\n", '"",0\n"a",-10\n"b",-5\n', '"","0"\n"a","-10"\n"b","-5"\n',
+])
 def test_the_header_of_an_unnamed_series_gets_a_note(text):
     done = run("topk", "-k", 1, "--column", -1, input=text, check=0)
     assert done.out == "0\t0\t1\t-5\n"
