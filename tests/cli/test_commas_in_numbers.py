@@ -25,15 +25,17 @@ def ranked(text, *options):
 def test_a_drawn_column_stays_whole(seed):
     draw = random.Random(seed)
     option = draw.choice([DECIMAL, THOUSANDS])
-    form = draw.choice(["{}", "{}", "{}%", "${}", "{}\N{EURO SIGN}", "{}kg", "{} kg", "EUR {}", "{} \N{EURO SIGN}"])
-    gap, gap_options = draw.choice([("NA", []), ("-", []), ("?", ["--null", "?"]), ("failed", ["--missing", "any"])])
+    form = draw.choice(["{}", "{}", "{}%", "${}", "{}\N{EURO SIGN}", "{}kg", "{} kg", "{} \N{EURO SIGN}"])
+    texts = [(text, ["--missing", "any"]) for text in ["failed", "failed, retry", "timeout, 30s", "Saved Jan 5, 2024"]]
+    gap, gap_options = draw.choice([("NA", []), ("-", []), ("?", ["--null", "?"]), *texts])
     header = draw.choice([None, "price", '"price"', "price" if " " in form else "net price"])
     low, high = draw.choice([(4, 400), (4, 40_000), (4_000, 9_000_000)])
     values = [draw.randrange(low, high) / 4 for _ in range(draw.randrange(2, 12))]
     lines = [] if header is None else [header]
     for value in values:
         lines += [form.format(spell(value, option))] + [gap] * draw.choice([0, 0, 1, 2])
-    column = draw.choice([1, -1] if header is None else [1, -1, header.strip('"')])
+    positions = [1] if " " in gap and " " in form else [1, -1]  # if every line has several words, the last column is the last word
+    column = draw.choice(positions if header is None else [*positions, header.strip('"')])
     assert ranked("\n".join(lines) + "\n", "--column", column, *option, *gap_options) == sorted(values, reverse=True), lines
 
 
@@ -42,8 +44,37 @@ def test_the_first_comma_may_come_late(option, last, value):
     assert ranked("n\n" + "2\n" * 200 + last + "\n", "--column", "n", *option)[0] == value
 
 
-def test_text_with_a_comma_is_no_row_of_a_table():
-    assert ranked("1,5\nfailed, retry\n2,5\n", "--column", 1, *DECIMAL, "--missing", "any") == [2.5, 1.5]
+@pytest.mark.parametrize(
+    "text, column",
+    [
+        ("1,5\ntimeout, 30s\ntimeout, 30s\n2,5\n", 1),
+        ("wert\ntimeout, 30s\n1,5\n2,5\n", "wert"),
+        ("wert\n1,5\ntimeout,30s\n2,5\n", 1),
+    ],
+)
+def test_text_with_a_comma_is_no_row_of_a_table(text, column):
+    options = ["--column", column, *DECIMAL, "--missing", "any"]
+    assert ranked(text, *options) == [2.5, 1.5]
+    assert "--delimiter , splits lines at them" in run("topk", "-k", 1, *options, input=text, check=0).err
+
+
+def test_text_below_a_number_with_a_point_is_no_header():
+    assert ranked("2.776\nfailed, retry\n1,5\n", "--column", 1, *DECIMAL, "--missing", "any") == [2776, 1.5]
+
+
+@pytest.mark.parametrize("header, column", [("", 1), ("price\n", "price"), ("price\n", -1)])
+def test_a_currency_code_may_touch_its_amount(header, column):
+    assert ranked(header + "EUR1,50\nEUR-2,75\nEUR1,99\n", "--column", column, *DECIMAL) == [1.99, 1.5, -2.75]
+    assert ranked(header + "IDR1,200,000\nIDR950,000\n", "--column", column, *THOUSANDS) == [1_200_000, 950_000]
+
+
+def test_a_currency_code_before_a_space_is_no_id():
+    assert ranked("EUR 1,50\nNA\nEUR 2,75\n", "--column", -1, *DECIMAL) == [2.75, 1.5]
+
+
+def test_ids_that_look_like_amounts_get_a_note():
+    done = run("topk", "-k", 1, "--column", -1, *DECIMAL, input="SKU100,5\nSKU101,7\n", check=0)
+    assert "fields were split at commas, which may be part of the numbers" in done.err
 
 
 def test_durations_and_sizes_stay_whole():
@@ -99,6 +130,9 @@ def test_spaces_may_separate_thousands(space):
         ("2022,2023\n100,200\n300,400\n", ["--column", -1, "--header", "yes", *DECIMAL]),
         ("1,500\n2,\n3,700\n", ["--column", -1, *THOUSANDS]),
         ("1,5\n2,NA\n3,7\n", ["--column", 1, *DECIMAL]),
+        ("1,500\n3,700\n4,400\n,\n", ["--column", -1, *THOUSANDS]),
+        ("1,500\nann,NA\n3,700\n", ["--column", -1, *THOUSANDS]),
+        ("price\nann,5\nbob,7\n", ["--column", "price", *DECIMAL]),
         ("1,5\n2,ann\n3,bob\n", ["--column", 1, *DECIMAL]),
         ("1,500\n2,failed\n3,700\n4,800\n", ["--column", -1, "--missing", "any", *THOUSANDS]),
         ("1,5\n2,-3\n3,7\n4,8\n", ["--column", -1, *DECIMAL]),
@@ -108,6 +142,7 @@ def test_spaces_may_separate_thousands(space):
         ("1,120\n2,13\n3,98\n", ["--column", -1, *THOUSANDS]),
         ("a1,5\na2,7\n", ["--column", -1, *DECIMAL]),
         ("a,b\n1,5\n2\n3,7\n", ["--column", 1, *DECIMAL]),
+        ("Report\na,b\n1,5\n2,4\n3,7\n", ["--column", 1, "--missing", "any", *DECIMAL]),
         ("Report\n\na,b\n1,5\n2,4\n3,7\n", ["--column", -1, *DECIMAL]),
     ],
 )
@@ -130,6 +165,10 @@ def test_fft_keeps_its_only_column_whole():
 @pytest.mark.parametrize("options", [["--column", "1,2"], ["--column", -1, "--time", 1]])
 def test_fft_splits_for_a_second_column(options):
     assert run("fft", *options, *DECIMAL, input=SIGNAL, check=0).out == run("fft", *options, input=SIGNAL, check=0).out
+
+
+def test_fft_splits_for_the_two_names_of_the_header():
+    assert "field 2 (b)" in run("fft", "--column", "a,b", *DECIMAL, input="a,b\n" + SIGNAL + "5\n", check=1).err
 
 
 @pytest.mark.parametrize("header", ["", "when\n"])

@@ -304,7 +304,7 @@ static char reconsider_comma(const st_plain_text *text, st_dialect *dialect) {
             st_note_commas_in_numbers(dialect);
             return *other;
         }
-        st_dialect_note(dialect, "fields were split at commas, which may be part of the numbers; options.delimiter overrides this");
+        st_note_split_at_commas(dialect);
         break;
     }
     return ',';

@@ -196,8 +196,9 @@ static inline int st_are_few(int64_t odd_lines, int64_t lines) {
  */
 int st_is_column_of_numbers(const st_delimited_options *options, st_dialect *dialect, const st_plain_text *text);
 
-/* Adds the note that commas were taken as part of the numbers, and not as delimiters. */
+/* Add the note that commas were taken as part of the numbers, or as delimiters, although they may be the other. */
 void st_note_commas_in_numbers(st_dialect *dialect);
+void st_note_split_at_commas(st_dialect *dialect);
 
 /* Sets dialect->delimiter, which is detected unless the options give it, and the quoting mode dialect->quotes that goes with it. */
 void st_separator_find(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect);
