@@ -6,6 +6,7 @@ from cli_program import answer, error, run
 
 @pytest.mark.parametrize("text, options, wanted", [
     ("country,2021,2022\nA,10,20\nB,30,5\n", ["--column", "2022", "--show", "country"], "0\t0\tA\t20\n"),
+    (";0,00\nann;-1,5\nbob;-5,5\n", ["--column", "-1", "--decimal", ","], "0\t0\t0\t0\n"),
     ("NA,NA,0\n1,2,-5\n2,3,-6\n", ["--column", "3"], "0\t0\t0\t0\n"),
     ("x;y\n1,5;2,5\n3,75;4,5\n", ["--column", "1"], "0\t0\t1\t3.75\n"),
     ("name;score\nann;7\nbob;9\n", ["--column", "score", "--show", "name"], "0\t0\tbob\t9\n"),

@@ -23,7 +23,7 @@ typedef struct column_counts {
 
 typedef struct line_1 {
     int64_t count; /* the number of fields; the arrays below describe only the first ST_FIRST_COLUMNS of them */
-    int empty;     /* how many of these first fields are empty, with or without quotes */
+    size_t bytes;  /* the total length of these first fields, without their quotes */
     uint8_t kinds[ST_FIRST_COLUMNS];
     uint8_t words[ST_FIRST_COLUMNS];     /* 1 if the field is clearly a name, unlike 12h or 1O5, which may be malformed numbers */
     uint8_t durations[ST_FIRST_COLUMNS]; /* 1 if the field is a duration, such as 12h */
@@ -71,9 +71,9 @@ static void read_line_1(const st_dialect *dialect, const st_first_lines *lines, 
     st_plain_fields fields = st_first_lines_fields(dialect, lines, 0);
     st_plain_field field;
     line->count = st_first_lines_width(dialect, lines, 0);
-    line->empty = 0;
+    line->bytes = 0;
     for (int i = 0; i < ST_FIRST_COLUMNS && st_plain_fields_next(&fields, &field); i++) {
-        line->empty += field.length == 0;
+        line->bytes += field.length;
         line->kinds[i] = (uint8_t)st_cell_classify(&dialect->cells, &field);
         line->words[i] = is_name(line->kinds[i]) && is_word(&field);
         double seconds;
@@ -109,7 +109,7 @@ static int has_index(const line_1 *line, const column_counts *columns) {
 /* Whether line 1 is ",0", which pandas writes above a Series without a name. Each further level of the index adds a comma. */
 static int is_unnamed_series(const line_1 *line, const column_counts *columns) {
     const int last = sampled_fields(line) - 1;
-    return last > 0 && line->empty == last && has_index(line, columns) && line->kinds[last] == ST_LOOKS_NUMBER && line->numbers[last] == 0;
+    return last > 0 && line->bytes == 1 && has_index(line, columns) && line->kinds[last] == ST_LOOKS_NUMBER && line->numbers[last] == 0;
 }
 
 /*
