@@ -50,6 +50,11 @@ def test_the_first_comma_may_come_late(option, last, value):
         ("1,5\ntimeout, 30s\ntimeout, 30s\n2,5\n", 1),
         ("wert\ntimeout, 30s\n1,5\n2,5\n", "wert"),
         ("wert\n1,5\ntimeout,30s\n2,5\n", 1),
+        ("1,5\nn,a\nn,a\n2,5\n", 1),
+        ("Preis, netto\n1,5\n2,5\n", 1),
+        ("# logger 3, channel A\n1,5\n2,5\n", 1),
+        ("--,-\n1,5\n--,-\n2,5\n", 1),
+        ("1,5\ntimeout, 30s\n2,5\n", -1),
     ],
 )
 def test_text_with_a_comma_is_no_row_of_a_table(text, column):
@@ -62,7 +67,7 @@ def test_text_below_a_number_with_a_point_is_no_header():
     assert ranked("2.776\nfailed, retry\n1,5\n", "--column", 1, *DECIMAL, "--missing", "any") == [2776, 1.5]
 
 
-@pytest.mark.parametrize("header, column", [("", 1), ("price\n", "price"), ("price\n", -1)])
+@pytest.mark.parametrize("header, column", [("", 1), ("price\n", "price")])
 def test_a_currency_code_may_touch_its_amount(header, column):
     assert ranked(header + "EUR1,50\nEUR-2,75\nEUR1,99\n", "--column", column, *DECIMAL) == [1.99, 1.5, -2.75]
     assert ranked(header + "IDR1,200,000\nIDR950,000\n", "--column", column, *THOUSANDS) == [1_200_000, 950_000]
@@ -90,8 +95,9 @@ def test_a_first_number_with_a_unit_is_no_header_above_much_text():
     assert ranked("9kg\nfailed\nfailed\n5kg\n", "--missing", "any") == [9, 5]
 
 
-def test_one_damaged_line_is_an_error_and_does_not_split_the_others():
-    message = run("topk", "-k", 1, "--column", 1, *DECIMAL, input="1,5\n2,5,3\n3,5\n4,5\n", check=1).err
+@pytest.mark.parametrize("line, column", [("2,5,3", 1), ("2,5,3", -1), ("8,-", 1), ("2,NA", 1), ("error,", 1)])
+def test_one_damaged_line_is_an_error_and_does_not_split_the_others(line, column):
+    message = run("topk", "-k", 1, "--column", column, *DECIMAL, input=f"1,5\n{line}\n3,5\n4,5\n", check=1).err
     assert "line 2" in message
     assert "--delimiter , splits lines at them" in message
 
@@ -129,10 +135,17 @@ def test_spaces_may_separate_thousands(space):
         ("t,Sensor 1\n1,500\n2,600\n3,700\n4\n", ["--column", -1, *THOUSANDS]),
         ("2022,2023\n100,200\n300,400\n", ["--column", -1, "--header", "yes", *DECIMAL]),
         ("1,500\n2,\n3,700\n", ["--column", -1, *THOUSANDS]),
-        ("1,5\n2,NA\n3,7\n", ["--column", 1, *DECIMAL]),
+        ("1,5\n2,NA\n3,7\n", ["--column", -1, *DECIMAL]),
+        ("1,500\n2,-\n3,700\n", ["--column", -1, *DECIMAL]),
+        ("1,500\n2,-\n3,-\n", ["--column", 1, *THOUSANDS]),
+        ("1,5\n2,-3\n3,-7\n", ["--column", 1, *DECIMAL]),
+        ("1,100\n2, 80\n3, 70\n4, 85\n", ["--column", 1, *DECIMAL]),
+        ("id, price\n1,500\n2,700\n", ["--column", -1, *THOUSANDS]),
+        ("# stock\nINV-100,500\nINV-101,700\n", ["--column", -1, *THOUSANDS]),
+        ("Sales\nmonth,sales\n1,200\n2,210\n", ["--column", "sales", "--missing", "any", *THOUSANDS]),
         ("1,500\n3,700\n4,400\n,\n", ["--column", -1, *THOUSANDS]),
-        ("1,500\nann,NA\n3,700\n", ["--column", -1, *THOUSANDS]),
         ("price\nann,5\nbob,7\n", ["--column", "price", *DECIMAL]),
+        ("7\n2,-5\n3,-6\n", ["--column", -1, "--missing", "any", *DECIMAL]),
         ("1,5\n2,ann\n3,bob\n", ["--column", 1, *DECIMAL]),
         ("1,500\n2,failed\n3,700\n4,800\n", ["--column", -1, "--missing", "any", *THOUSANDS]),
         ("1,5\n2,-3\n3,7\n4,8\n", ["--column", -1, *DECIMAL]),
@@ -153,6 +166,12 @@ def test_a_table_is_still_split(text, options):
 @pytest.mark.parametrize("text", ["a;b;c\n1;2;3\n4;5\n6;7\n8,0\n", "1 ann\n4 bob\n6 eve\n8\n", "a b\n1 200\n4 500\n6\n8 700\n"])
 def test_a_table_with_short_lines_keeps_its_delimiter(text):
     assert ranked(text, "--column", 1, *DECIMAL) == [8, 6, 4, 1]
+
+
+def test_a_table_with_a_space_after_each_comma_is_still_split():
+    text = "when, n\n2024-03-01, 5\n2024-03-04, 7\n"
+    assert run("topk", "-k", 1, "--column", 1, "--type", "date", *THOUSANDS, input=text, check=0).out == "0\t0\t1\t2024-03-04\n"
+    assert '"ann" is not a number' in error("topk", "-k", 1, "--column", 1, *DECIMAL, input="name, score\nann, 5\n", status=1)
 
 
 SIGNAL = "1,5\n2,7\n3,5\n4,1\n"

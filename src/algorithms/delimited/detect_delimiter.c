@@ -221,6 +221,8 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     int is_split = 0, is_log = 0, is_doubtful = 0, has_comma = 0;
     if (has_tab(dialect, text) && !has_lone_tab(dialect, text)) return '\t';
     if (!is_list && lacks_first_tab(dialect, text)) return '\t';
+    /* A first line such as "price, net" splits evenly with the numbers below it, and may still be the header of one column. */
+    if (is_in_numbers && !comma_in_numbers && st_is_column_of_numbers(options, dialect, text)) return 0;
     for (size_t i = 0; i < sizeof candidates; i++) {
         if (comma_in_numbers && is_list && candidates[i] == ',') continue;
         const split_result found = try_split(dialect, text, candidates[i]);

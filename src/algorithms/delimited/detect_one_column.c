@@ -45,16 +45,6 @@ static int is_one_number(const st_dialect *dialect, st_plain_field line) {
     return st_cell_kind(&rules, line) == ST_CELL_NUMBER || st_cell_kind(&rules, number) == ST_CELL_NUMBER || is_one_duration(dialect, line);
 }
 
-typedef enum comma_place { IN_DIGITS, BEFORE_SPACE, ELSEWHERE } comma_place;
-
-/* Where the first comma of a line is. The line must have one. */
-static comma_place first_comma(st_plain_field line) {
-    const size_t at = (size_t)((const char *)memchr(line.text, ',', line.length) - line.text);
-    if (at + 1 == line.length) return ELSEWHERE;
-    if (line.text[at + 1] == ' ') return BEFORE_SPACE;
-    return at > 0 && st_is_digit(line.text[at - 1]) && st_is_digit(line.text[at + 1]) ? IN_DIGITS : ELSEWHERE;
-}
-
 /* Whether the options select more columns than a whole line gives. The first and the last, as in by=1 and column=-1, count as two. */
 static int selects_several(const st_delimited_options *options, const st_first_lines *whole_lines, const st_dialect *dialect) {
     const char *const lists[] = {options->show, options->by};
@@ -64,63 +54,66 @@ static int selects_several(const st_delimited_options *options, const st_first_l
     return !st_columns_exist(options, whole_lines, dialect);
 }
 
-typedef struct line_counts {
-    int numbers;    /* lines that are one number with a comma */
-    int ids;        /* those of them that may be an id and a number */
-    int rows;       /* other lines that a comma splits, and that have a value */
-    int clear_rows; /* lines that are no damaged number and no prose: ann,5 and 2,NA, or the empty row of a spreadsheet */
-    int worded;     /* lines without a comma that have a value among several words, such as "7 12" */
-    int doubtful;   /* lines that may be rows after all: the number "2,", or prose such as "timeout, 30s" */
-} line_counts;
+/* What a line is that its commas would split into several fields. */
+typedef enum line_kind {
+    NUMBER,    /* 1,5 */
+    ID,        /* a number that may be an id and a number: SKU100,5 */
+    OPEN_END,  /* a number that may be a row with an empty field: "2," */
+    DASH,      /* a price or an empty reading with a dash for its decimals: 8,- or --,- */
+    PROSE,     /* text, and a space after its comma: "timeout, 30s" */
+    NAMES,     /* no value: a,b */
+    EMPTY_ROW, /* only commas, as a spreadsheet writes an empty row */
+    DAMAGED,   /* a row, or a damaged number: 2,5,3 */
+    ROW,       /* ann,5 or 2,NA */
+    LINE_KINDS
+} line_kind;
 
-/* Counts line `at`, which its commas split into several fields. */
-static void count_split_line(const st_dialect *dialect, const st_first_lines *lines, int at, int is_number, line_counts *counts) {
-    const comma_place comma = first_comma(st_line_at(lines, at));
-    const int has_value = st_line_has_value(dialect, lines, at);
-    if (is_number) {
-        counts->numbers++;
-        counts->ids += may_be_id(st_line_at(lines, at));
-        counts->doubtful += comma != IN_DIGITS;
-    } else if (comma == BEFORE_SPACE) {
-        counts->doubtful += has_value;
-    } else {
-        const int lacks_second = st_cell_kind(&dialect->cells, st_field_at(dialect, lines, at, 1)) == ST_CELL_MISSING;
-        counts->rows += has_value;
-        counts->clear_rows += comma == ELSEWHERE && (has_value || lacks_second);
-    }
+/* Classifies line `at`, which must have a comma. `is_number` says whether the whole line is one number. */
+static line_kind classify(const st_dialect *dialect, const st_first_lines *lines, int at, int is_number) {
+    const st_plain_field line = st_line_at(lines, at);
+    const char *const comma = memchr(line.text, ',', line.length);
+    const size_t before = (size_t)(comma - line.text), after = line.length - before - 1;
+    const int is_in_digits = before > 0 && after > 0 && st_is_digit(comma[-1]) && st_is_digit(comma[1]);
+    if (is_number && !is_in_digits) return OPEN_END;
+    if (is_number) return may_be_id(line) ? ID : NUMBER;
+    if (dialect->cells.decimal == ',' && after > 0 && comma[1] == '-' && (after == 1 || !st_is_digit(comma[2]))) return DASH;
+    if (after > 0 && comma[1] == ' ' && !is_one_number(dialect, st_field_at(dialect, lines, at, 0))) return PROSE;
+    if (st_first_lines_filled(dialect, lines, at) == 0) return EMPTY_ROW;
+    if (!st_line_has_value(dialect, lines, at)) return NAMES;
+    return is_in_digits ? DAMAGED : ROW;
 }
 
 /*
- * The text is a table if the options select several columns, or if its header has a comma. If line 1 has a comma, one clear row is enough
- * too, and so are ids, unless the options rank the first column. Otherwise the lines with a comma vote: a few such as 2,5,3 may be damaged
- * numbers, and only get a note. If no line votes, one such as "7 12" leaves the decision to the caller.
+ * The text is a table if the options select several columns, or if it has a header such as id,price. An option for the last column suggests
+ * a table too: any comma in the header is then enough, and so is one row, id or dash. Otherwise numbers and rows vote. A few rows leave it
+ * one column, where they are errors; splitting would shorten every number silently. Either verdict gets a note if the lines disagree.
+ * If no line is a number with a comma, one such as "7 12" leaves the decision to st_whitespace_try.
  */
 int st_is_column_of_numbers(const st_delimited_options *options, st_dialect *dialect, const st_plain_text *text) {
     st_first_lines lines;
-    line_counts counts = {0};
+    int counts[LINE_KINDS] = {0}, is_below_header = 0, has_words = 0;
+    const int wants_last = options->column[0] == '-';
     st_first_lines_split(dialect, 0, ST_QUOTES_LINE, text, &lines);
     if (lines.count == 0 || selects_several(options, &lines, dialect)) return 0;
     st_first_lines_split(dialect, ',', ST_QUOTES_LINE, text, &lines);
-    const int starts_split = st_first_lines_width(dialect, &lines, 0) > 1;
-    /* A first line without a comma may be a title above the header, unless the options name it as the column. */
-    int is_below_header = !starts_split && !st_has_position(options->column);
     for (int i = 0; i < lines.count; i++) {
         const int is_number = (i > 0 || options->header != ST_HEADER_YES) && is_one_number(dialect, st_line_at(&lines, i));
         is_below_header |= is_number;
-        if (st_first_lines_width(dialect, &lines, i) == 1)
-            counts.worded += !is_number && st_words_at(&lines, i) > 1 && st_line_has_value(&st_words, &lines, i);
-        else if (is_below_header)
-            count_split_line(dialect, &lines, i, is_number, &counts);
-        else
-            return 0;
+        if (st_first_lines_width(dialect, &lines, i) == 1) {
+            has_words |= !is_number && st_words_at(&lines, i) > 1 && st_line_has_value(&st_words, &lines, i);
+            continue;
+        }
+        const line_kind kind = classify(dialect, &lines, i, is_number);
+        if (!is_below_header && kind != DASH && (kind != PROSE || wants_last)) return 0;
+        counts[kind]++;
     }
-    if (starts_split && counts.clear_rows > 0) return 0;
-    if (starts_split && counts.ids > 0 && options->column[0] == '-') {
+    const int numbers = counts[NUMBER] + counts[ID] + counts[OPEN_END];
+    const int rows = counts[ROW] + counts[DAMAGED] + counts[EMPTY_ROW];
+    if (numbers == 0) return rows == 0 && !has_words && st_first_lines_width(dialect, &lines, 0) == 1;
+    if (!st_are_few(rows, rows + numbers) || (wants_last && counts[ROW] + counts[EMPTY_ROW] + counts[ID] + counts[DASH] > 0)) {
         st_note_split_at_commas(dialect);
         return 0;
     }
-    if (counts.numbers + counts.rows == 0) return counts.worded == 0;
-    if (!st_are_few(counts.rows, counts.rows + counts.numbers)) return 0;
-    if (counts.rows + counts.doubtful > 0) st_note_commas_in_numbers(dialect);
+    if (rows + counts[OPEN_END] + counts[DASH] + counts[PROSE] + counts[NAMES] > 0) st_note_commas_in_numbers(dialect);
     return 1;
 }
