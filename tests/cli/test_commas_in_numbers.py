@@ -145,7 +145,6 @@ def test_spaces_may_separate_thousands(space):
         ("Sales\nmonth,sales\n1,200\n2,210\n", ["--column", "sales", "--missing", "any", *THOUSANDS]),
         ("1,500\n3,700\n4,400\n,\n", ["--column", -1, *THOUSANDS]),
         ("price\nann,5\nbob,7\n", ["--column", "price", *DECIMAL]),
-        ("7\n2,-5\n3,-6\n", ["--column", -1, "--missing", "any", *DECIMAL]),
         ("1,5\n2,ann\n3,bob\n", ["--column", 1, *DECIMAL]),
         ("1,500\n2,failed\n3,700\n4,800\n", ["--column", -1, "--missing", "any", *THOUSANDS]),
         ("1,5\n2,-3\n3,7\n4,8\n", ["--column", -1, *DECIMAL]),
@@ -153,6 +152,9 @@ def test_spaces_may_separate_thousands(space):
         ("SKU100,5\nSKU101,7\n", ["--column", -1, *DECIMAL]),
         ("1,3m20s\n2,2m15s\n", ["--column", 1, *DECIMAL]),
         ("1,120\n2,13\n3,98\n", ["--column", -1, *THOUSANDS]),
+        ("USA,331\nCAN,138\n", ["--column", -1, *DECIMAL]),
+        ("EUR,897\nEUR,198\n", ["--column", -1, *DECIMAL]),
+        ('"Weight, kg",count\n70,120\n80,135\n', ["--column", 1, *DECIMAL]),
         ("a1,5\na2,7\n", ["--column", -1, *DECIMAL]),
         ("a,b\n1,5\n2\n3,7\n", ["--column", 1, *DECIMAL]),
         ("Report\na,b\n1,5\n2,4\n3,7\n", ["--column", 1, "--missing", "any", *DECIMAL]),
@@ -172,6 +174,10 @@ def test_a_table_with_a_space_after_each_comma_is_still_split():
     text = "when, n\n2024-03-01, 5\n2024-03-04, 7\n"
     assert run("topk", "-k", 1, "--column", 1, "--type", "date", *THOUSANDS, input=text, check=0).out == "0\t0\t1\t2024-03-04\n"
     assert '"ann" is not a number' in error("topk", "-k", 1, "--column", 1, *DECIMAL, input="name, score\nann, 5\n", status=1)
+
+
+def test_rows_below_a_plain_number_are_a_table():
+    assert "has 2 fields" in error("topk", "-k", 1, "--column", 1, *DECIMAL, input="7\n2,ann\n3,bob\n4\n", status=1)
 
 
 SIGNAL = "1,5\n2,7\n3,5\n4,1\n"

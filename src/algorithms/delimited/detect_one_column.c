@@ -23,18 +23,19 @@ static int is_one_duration(const st_dialect *dialect, st_plain_field line) {
     return memchr(line.text, ',', at) == NULL && st_duration_read(line.text, line.length, dialect->cells.decimal, 0, &seconds);
 }
 
-/* Whether a line begins as the ids SKU100 and INV-100 do. So does an amount with a currency code, such as EUR100,5. */
-static int may_be_id(st_plain_field line) {
+/* Whether a line begins with three capitals, as a currency code or the id SKU100 does, and then one of the characters in `next`. */
+static int begins_with_code(st_plain_field line, const char *next) {
     enum { CODE_LETTERS = 3 };
     size_t at = 0;
     while (at < line.length && line.text[at] >= 'A' && line.text[at] <= 'Z') at++;
-    return at == CODE_LETTERS && at < line.length && st_is_one_of(line.text[at], "-0123456789");
+    return at == CODE_LETTERS && at < line.length && st_is_one_of(line.text[at], next);
 }
 
 /* Whether a line is one number, perhaps with a unit, and has its commas where the options allow them: 1,5% or <0,1, but not 1,2,3. */
 static int is_one_number(const st_dialect *dialect, st_plain_field line) {
     char bare[ST_MEASURED_BYTES + ST_CELL_SLACK] = "";
     uint64_t measure;
+    if (begins_with_code(line, ",")) return 0; /* USA,331 is a row, and no fraction of a currency */
     if (line.length > 1 && st_is_one_of(line.text[0], "<>")) line.text++, line.length--;
     /* The number format is detected after the delimiter. So allow sizes, and the thousands separators of 1.234 and 1 234,5. */
     st_cell_rules rules = dialect->cells;
@@ -75,7 +76,8 @@ static line_kind classify(const st_dialect *dialect, const st_first_lines *lines
     const size_t before = (size_t)(comma - line.text), after = line.length - before - 1;
     const int is_in_digits = before > 0 && after > 0 && st_is_digit(comma[-1]) && st_is_digit(comma[1]);
     if (is_number && !is_in_digits) return OPEN_END;
-    if (is_number) return may_be_id(line) ? ID : NUMBER;
+    if (is_number) return begins_with_code(line, "-0123456789") ? ID : NUMBER;
+    if (line.text[0] == '"') return ROW;
     if (dialect->cells.decimal == ',' && after > 0 && comma[1] == '-' && (after == 1 || !st_is_digit(comma[2]))) return DASH;
     if (after > 0 && comma[1] == ' ' && !is_one_number(dialect, st_field_at(dialect, lines, at, 0))) return PROSE;
     if (st_first_lines_filled(dialect, lines, at) == 0) return EMPTY_ROW;
