@@ -82,7 +82,7 @@ static void put_quoted(st_json_writer *writer, const char *text) {
         else if (code == '\n' || code == '\r' || code == '\t')
             put(writer, code == '\n' ? "\\n" : code == '\r' ? "\\r" : "\\t");
         else {
-            snprintf(escape, sizeof escape, "\\u%04x", (unsigned)code);
+            snprintf(escape, sizeof escape, "\\u%04x", (uint8_t)code);
             put(writer, escape);
         }
         at += (size_t)(step < 0 ? -step : step);

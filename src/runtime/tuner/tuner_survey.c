@@ -184,7 +184,7 @@ static st_status open_places(st_survey *survey) {
 st_status st_survey_create(const st_host *host, const st_survey_options *options, st_survey **survey) {
     ST_PLAIN_FLOATS;
     st_host resolved;
-    st_survey_options given;
+    st_survey_options given = {0};
     st_status status = read_options(options, &given);
     options = &given;
     if (status == ST_OK && survey == NULL) status = st_fail(ST_E_ARGUMENT, "survey is NULL");

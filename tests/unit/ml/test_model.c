@@ -372,14 +372,14 @@ static void test_other_types_are_kept(void **state) {
                                  "\"norm.weight\":{\"dtype\":\"F32\",\"shape\":[2],\"data_offsets\":[8,16]},"
                                  "\"mask\":{\"dtype\":\"BOOL\",\"shape\":[3],\"data_offsets\":[16,19]},"
                                  "\"new\":{\"dtype\":\"F4\",\"shape\":[2,5],\"data_offsets\":[19,24]}}";
-    static const char data[24] = "\x2a\0\0\0\0\0\0\0\0\0\x80\x3f\0\0\0\x40\1\0\1other";
-    char folder[256], path[300], archive[300], file[8 + sizeof header - 1 + sizeof data] = {(char)(sizeof header - 1), 1};
+    static const char data[] = "\x2a\0\0\0\0\0\0\0\0\0\x80\x3f\0\0\0\x40\1\0\1other";
+    char folder[256], path[300], archive[300], file[8 + sizeof header - 1 + sizeof data - 1] = {(char)(sizeof header - 1), 1};
     _Static_assert(sizeof header - 1 >= 256 && sizeof header - 1 < 512, "the length's second byte is 1");
     const char *name;
     st_model *model, *other;
     st_value *weight;
     memcpy(file + 8, header, sizeof header - 1);
-    memcpy(file + 8 + sizeof header - 1, data, sizeof data);
+    memcpy(file + 8 + sizeof header - 1, data, sizeof data - 1);
     st_temporary_folder(folder);
     snprintf(path, sizeof path, "%s/model.safetensors", folder);
     snprintf(archive, sizeof archive, "%s/model.npz", folder);
@@ -396,7 +396,7 @@ static void test_other_types_are_kept(void **state) {
         size_t bytes;
         char *written = st_get_file(path, &bytes);
         assert_non_null(strstr(written + 8, "{\"dtype\":\"F4\",\"shape\":[2,5],"));
-        assert_memory_equal(written + bytes - sizeof data, data, sizeof data);
+        assert_memory_equal(written + bytes - (sizeof data - 1), data, sizeof data - 1);
         free(written);
     }
     assert_int_equal(st_model_add(model, "mask", NULL, 1, (int64_t[]){3}, &weight), ST_E_ARGUMENT);
