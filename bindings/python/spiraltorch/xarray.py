@@ -39,7 +39,9 @@ def _library(array: object) -> Any:
     """Return the module that handles the array's data: the engine, or spiraltorch.dask if it is chunked."""
     if not isinstance(array, xr.DataArray):
         raise TypeError(f"array: expected an xarray DataArray, got {type(array)}; for a Dataset, give one variable or use Dataset.map")
-    is_in_memory = type(getattr(array.variable, "_data", None)) is np.ndarray or array.chunks is None
+    # From Python 3.12 on, xarray overlooks the chunks of a quantity of pint, which forwards that attribute to its Dask array.
+    stored = getattr(array.variable, "_data", None)
+    is_in_memory = type(stored) is np.ndarray or getattr(stored, "chunks", array.chunks) is None
     return _engine if is_in_memory else importlib.import_module(".dask", __package__)
 
 
@@ -217,7 +219,7 @@ def topk(array: Any, k: int, dim: Any, largest: bool = True) -> Any:
         plain = {name: xr.Variable(each.dims, each.values, each.attrs) for name, each in along.items()
                  if not isinstance(each.dtype, np.dtype)}
         array, along = array.assign_coords(plain), along | plain
-    if array.chunks is None:
+    if library is _engine:
         return array.isel({dim: places})
     selected = {name: _select_lazily(each, dim, places) for name, each in along.items()}
     return _labeled(array, _variable(dims, units.with_unit(values, unit), array.attrs), selected)

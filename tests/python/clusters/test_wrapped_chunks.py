@@ -17,7 +17,7 @@ def test_xarray_keeps_the_unit(is_chunked):
     array = xr.DataArray(pint.Quantity(da.from_array(NUMBERS, 2) if is_chunked else NUMBERS, "degC"), dims=["x", "t"])
     for found, wanted in ((st.xarray.median(array, "t"), [2, 5.5]), (st.xarray.median(array), 3.5),
                           (st.xarray.quantile(array, [1], "t"), [[4, 9]]), (st.xarray.topk(array, 1, "t"), [[4], [9]])):
-        assert (found.chunks is not None, found.data.units) == (is_chunked, array.data.units)
+        assert (isinstance(found.data.magnitude, da.Array), found.data.units) == (is_chunked, array.data.units)
         assert np.asarray(found.data.magnitude).tolist() == wanted
 
 
