@@ -1,8 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# get_web_peers.sh [esbuild] - installs the browser package's test tools into the cache directory: TypeScript, bundlers, Vitest, two
-# versions of Node, ONNX Runtime Web, TensorFlow.js and pyright; or only esbuild, which builds the package. From npm, pinned by version and
-# hash in tests/web/peers.
+# get_web_peers.sh [esbuild] - installs the browser package's test tools into the cache directory: TypeScript, bundlers, Vitest, ONNX
+# Runtime Web, TensorFlow.js and pyright; or only esbuild, which builds the package. From npm, pinned by version and hash in tests/web/peers.
 # Needs no network if they are already there. Prints the directory as the last line.
 set -eu
 cd "$(dirname "$0")/.."
@@ -11,8 +10,7 @@ folder=$ST_CACHE/web-${1:-peers}
 mkdir -p "$folder"
 if ! cmp -s tests/web/peers/package-lock.json "$folder/installed" || [ ! -d "$folder/node_modules/esbuild" ]; then
     cp tests/web/peers/package.json tests/web/peers/package-lock.json "$folder/"
-    # Both Node packages are for x86-64 and have the same command name. On other CPUs they are installed but never run.
-    if ! (cd "$folder" && npm ci --force --no-bin-links --ignore-scripts --no-audit --no-fund ${1:+--omit=dev}) >"$folder.log" 2>&1; then
+    if ! (cd "$folder" && npm ci --engine-strict --no-bin-links --ignore-scripts --no-audit --no-fund ${1:+--omit=dev}) >"$folder.log" 2>&1; then
         cat "$folder.log" >&2
         exit 1
     fi

@@ -111,7 +111,7 @@ jobs:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version: "3.15" }
       - uses: actions/cache@v5
         with:
           path: ~/.cache/spiraltorch/ccache

@@ -31,7 +31,7 @@ jobs:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
       - uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version: "3.15" }
       - uses: r-lib/actions/setup-r@v2
         with: { r-version: "${{ matrix.r }}" }
       - run: sh tools/build_r_package.sh

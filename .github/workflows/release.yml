@@ -74,7 +74,7 @@ jobs:
       id-token: write
     steps:
       - uses: actions/setup-node@v6
-        with: { node-version: 24, registry-url: "https://registry.npmjs.org" }
+        with: { node-version: 26, registry-url: "https://registry.npmjs.org" }
       - uses: actions/download-artifact@v8
         with: { name: release-common, path: dist }
       - name: Publish, unless the package has yet to be created

@@ -51,7 +51,7 @@ jobs:
         with: { persist-credentials: false }
       - id: python
         uses: actions/setup-python@v6
-        with: { python-version: "3.13" }
+        with: { python-version: "3.15" }
       - uses: actions/download-artifact@v8
         with: { name: windows-build, path: build/dist }
       - uses: ./.github/actions/hash

@@ -25,9 +25,9 @@ function run(file, ...words) {
     return execFileSync(process.execPath, [file, ...words], { cwd: project, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
 }
 
-/** What a Node prints, of which nothing may be a warning. */
-function quietly(words, node = process.execPath) {
-    const { status, stdout, stderr } = spawnSync(node, words, { cwd: project, encoding: 'utf8' });
+/** What Node prints, of which nothing may be a warning. */
+function quietly(words) {
+    const { status, stdout, stderr } = spawnSync(process.execPath, words, { cwd: project, encoding: 'utf8' });
     assert.deepEqual([status, stderr], [0, ''], stdout);
     return stdout;
 }
@@ -124,10 +124,10 @@ test('esbuild bundles it, and says what belongs beside', needs, () => {
     }
 });
 
-test('Node 18 and 24 import it, and require it', { skip: needs.skip || (process.arch !== 'x64' && 'they are for x86-64') }, () => {
+test('Node imports it, and requires it', () => {
     write('imports.js', `import { load } from 'spiraltorch';\n${ranking}.then(console.log);`);
     write('requires.cjs', `const { load } = require('spiraltorch');\n${ranking}.then(console.log);`);
-    for (const node of ['node18', 'node24']) for (const file of ['imports.js', 'requires.cjs']) assert.equal(quietly([file], peer(`${node}/bin/node`)), `${RIGHT}\n`);
+    for (const file of ['imports.js', 'requires.cjs']) assert.equal(quietly([file]), `${RIGHT}\n`);
 });
 
 test('Rollup bundles it', needs, () => {

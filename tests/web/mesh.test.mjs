@@ -51,15 +51,6 @@ test('training needs a share, or waits: false', async () => {
     for (const each of [agent, free]) each.close();
 });
 
-test('agents get different ids without the global crypto, as in Node 18', async (t) => {
-    const original = Object.getOwnPropertyDescriptor(globalThis, 'crypto');
-    delete globalThis.crypto;
-    t.after(() => original && Object.defineProperty(globalThis, 'crypto', original));
-    const agents = [await Agent.create({ w: Float32Array.of(1) }), await Agent.create({ w: Float32Array.of(1) })];
-    assert.notEqual(agents[0].id, agents[1].id);
-    for (const agent of agents) agent.close();
-});
-
 test('random frames from a neighbor change nothing, and are reported', async (t) => {
     const sockets = [], original = Object.getOwnPropertyDescriptor(globalThis, 'WebSocket');
     Object.defineProperty(globalThis, 'WebSocket', { configurable: true, value: class { constructor() { sockets.push(this); } close() {} } });

@@ -18,9 +18,7 @@ const NO_SHARE = 'share: is missing, but the model has changed. Give the steps o
 const OPTIONS = ['id', 'neighbours', 'token', 'run', 'share', 'waits', 'joins', 'damping', 'patience', 'onWarning', 'wasm'];
 
 const now = () => performance.now() / 1000;
-// Returns 64 bits for an identifier, which need not be secret. Node 18 has no global crypto.
-const random = () => globalThis.crypto?.getRandomValues(new BigUint64Array(1))[0]
-    ?? new BigUint64Array(Uint32Array.from({ length: 2 }, () => Math.random() * 2 ** 32).buffer)[0];
+const random = () => crypto.getRandomValues(new BigUint64Array(1))[0];
 const bytesOf = (text) => new TextEncoder().encode(text);
 
 function identifier(value, argument) {
@@ -86,7 +84,6 @@ export class Agent {
         if (joins !== null && typeof joins !== 'boolean') throw new TypeError(`joins: expected true, false or null, got ${show(joins)}`);
         if (typeof waits !== 'boolean') throw new TypeError(`waits: expected true or false, got ${show(waits)}`);
         const addresses = new Set((Array.isArray(neighbours) ? neighbours : [neighbours]).map((address) => checkAddress(address, token)));
-        if (addresses.size > 0 && typeof WebSocket !== 'function') throw new TypeError('neighbours: WebSocket is missing here; use a browser, or Node 22');
         this.#onWarning = options.onWarning ?? ((text) => console.warn(text));
         if (typeof this.#onWarning !== 'function') throw new TypeError(`onWarning: expected a function, got ${show(options.onWarning)}`);
         this.id = identifier(id, 'id');

@@ -10,6 +10,8 @@ inputs:
 runs:
   using: composite
   steps:
+    - uses: actions/setup-node@v6
+      with: { node-version: 26 }
     - shell: sh
       run: |
         git config --system --add safe.directory "$GITHUB_WORKSPACE"
