@@ -9,10 +9,13 @@ cd "$(dirname "$0")/.."
 name=${1:-clusters}
 folder=$ST_CACHE/$name
 requirements=tests/requirements-$name.txt
-wanted=$(cksum <"$requirements")
+# The tests add these packages to the reference environment. Spark 3.5 is too old for that, and runs on the system's Python.
+python=${ST_PYTHON:-/usr/bin/python3}
+[ "$name" = oldest-spark ] || python=$(sh tools/get_interpreter.sh "$(cat .python-version)")
+wanted="$python $(cksum <"$requirements")"
 
 if [ "$(cat "$folder/installed" 2>/dev/null)" != "$wanted" ]; then
-    "${ST_PYTHON:-/usr/bin/python3}" -m venv --clear --system-site-packages --without-pip "$folder" >&2
+    "$python" -m venv --clear --system-site-packages --without-pip "$folder" >&2
     "$folder/bin/python" -m pip install -q --disable-pip-version-check --no-cache-dir --no-compile --require-hashes --use-pep517 --no-deps \
         -r "$requirements" >&2
     echo "$wanted" >"$folder/installed"

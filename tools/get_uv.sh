@@ -5,7 +5,7 @@
 set -eu
 cd "$(dirname "$0")/.."
 . tools/cache.sh
-package=uv==0.13.15
+package=uv==0.14.1
 uv=$ST_CACHE/$package/bin/uv
 [ -x "$uv" ] || "${ST_PYTHON:-/usr/bin/python3}" -m pip install -q --disable-pip-version-check --root-user-action ignore --upgrade \
     --only-binary :all: --target "$ST_CACHE/$package" "$package" >&2

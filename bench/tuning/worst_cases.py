@@ -90,8 +90,10 @@ def group_calls(groups: int, k: int | None, rows: np.ndarray) -> Calls:
 def group_numbers(result: Any) -> np.ndarray:
     """The values of all groups, sorted, because polars returns the groups in any order."""
     if hasattr(result, "explode"):
-        return np.sort((result.explode() if result.dtype.is_nested() else result).to_numpy())
-    return np.sort(result.values if result.indices is None else result.values[result.indices >= 0])
+        values: np.ndarray = (result.explode() if result.dtype.is_nested() else result).to_numpy()
+    else:
+        values = result.values if result.indices is None else result.values[result.indices >= 0]
+    return np.sort(values)
 
 
 def groups() -> Iterator[Workload]:

@@ -35,6 +35,7 @@ LIST = Path(__file__).with_name("interface.txt")
 HEADER_FOLDERS = ("include/spiraltorch", "mpi/include", "bindings/python/include")
 NEED_PACKAGES = tuple(f"spiraltorch.{name}" for name in ("dask", "spark", "torch", "utils.tensorboard", "xarray"))
 NOT_PROTOCOLS = {"__class_getitem__", "__getstate__", "__init__", "__init_subclass__", "__new__", "__reduce__", "__setstate__"}
+NOT_PROTOCOLS |= {"__buffer__", "__release_buffer__", "__replace__"}  # only newer versions of Python generate these
 
 
 # ---- C ---------------------------------------------------------------------------------------------------------------

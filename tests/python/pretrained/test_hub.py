@@ -96,6 +96,7 @@ def server(monkeypatch, tmp_path, waits):
         monkeypatch.setattr(constants, "HF_HUB_CACHE", str(tmp_path))
         monkeypatch.setattr(constants, "HF_HUB_OFFLINE", False)
         monkeypatch.setattr(constants, "HF_HUB_DISABLE_IMPLICIT_TOKEN", True)
+        monkeypatch.setattr(constants, "HF_HUB_ETAG_TIMEOUT", 600)  # seconds; the shell may have set any value
         monkeypatch.setenv("no_proxy", "127.0.0.1")
         hub.close_session()  # a session reads the proxy settings when it opens
         thread = threading.Thread(target=mock.serve_forever, args=(0.01,))

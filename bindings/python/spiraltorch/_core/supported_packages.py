@@ -7,9 +7,9 @@ import sys
 
 # The versions that tests/libraries installs.
 TESTED = dict(each.split("==") for each in """
-    accelerate==1.16.0 diffusers==0.44.0 easyocr==1.7.2 flair==0.15.1 geoopt==0.5.1 gliner==0.2.29 keybert==0.9.0 lightning==2.6.6
-    open-clip-torch==4.3.0 openai-whisper==20250625 peft==0.22.0 sentence-transformers==6.3.0 stanza==1.15.1 tensorboard==2.22.0
-    timm==1.0.32 torchmetrics==1.9.0 torchvision==0.29.2 transformers==5.27.1 ultralytics==8.4.190
+    accelerate==1.16.0 diffusers==0.44.0 easyocr==1.7.2 flair==0.15.1 geoopt==0.5.1 gliner==0.2.31 keybert==0.9.0 lightning==2.6.6
+    open-clip-torch==4.3.0 openai-whisper==20250625 peft==0.22.0 sentence-transformers==6.4.0 stanza==1.15.1 tensorboard==2.22.0
+    timm==1.1.0 torchmetrics==1.9.0 torchvision==0.29.2 transformers==5.27.1 ultralytics==8.4.277
 """.split())
 _DISTRIBUTIONS = {"open_clip": "open-clip-torch", "sentence_transformers": "sentence-transformers", "whisper": "openai-whisper"}
 
