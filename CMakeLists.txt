@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 3.25...4.4)
 project(spiraltorch VERSION 0.12.0 LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
 
 include(GNUInstallDirs)
@@ -28,7 +28,7 @@ if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYP
 endif()
 
 # These hold for this folder: a project that has this one as a part keeps its own.
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_C_VISIBILITY_PRESET hidden)

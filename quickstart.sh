@@ -37,9 +37,9 @@ fi
 configure() {
     launcher=-DCMAKE_C_COMPILER_LAUNCHER=$(command -v ccache) || true
     if [ "$scope" = all ]; then
-        configure_preset release "$launcher" "-DST_FETCH_WGPU=$(sh tools/get_wgpu.sh build/wgpu 60 >&2 && echo ON)"
+        cmake --preset release "$launcher" "-DST_FETCH_WGPU=$(sh tools/get_wgpu.sh build/wgpu 60 >&2 && echo ON)"
     elif [ ! -f build/release/build.ninja ]; then # an earlier, larger build stays as it is
-        configure_preset quickstart "$launcher"
+        cmake --preset quickstart "$launcher"
     fi
 }
 

@@ -82,8 +82,8 @@ run() {
     rm -rf "$out" && mkdir -p "$out"
     echo "$preset: building"
     {
-        configure_preset "$preset" "-DCMAKE_C_COMPILER_LAUNCHER=$(command -v ccache)" "-DST_TEST_PYTHON=$ST_PYTHON" "$@" &&
-            build_preset "$preset" -j "$jobs" ${target:+--target "$target"} && touch "$out/built"
+        cmake --preset "$preset" "-DCMAKE_C_COMPILER_LAUNCHER=$(command -v ccache)" "-DST_TEST_PYTHON=$ST_PYTHON" "$@" &&
+            cmake --build --preset "$preset" -j "$jobs" ${target:+--target "$target"} && touch "$out/built"
         times >"$out/build.cpu"
     } 2>&1 | tee "$out/build.log" | report_progress "$preset: built"
     [ -f "$out/built" ] || return

@@ -25,7 +25,8 @@ add_library(spiraltorch_bench_peers MODULE bench/peers/native.cpp cli/bench/benc
 target_include_directories(spiraltorch_bench_peers PRIVATE include cli)
 target_link_libraries(spiraltorch_bench_peers PRIVATE Threads::Threads)
 set_target_properties(spiraltorch_bench_peers PROPERTIES
-    CXX_STANDARD 17 CXX_STANDARD_REQUIRED ON CXX_EXTENSIONS OFF CXX_VISIBILITY_PRESET hidden C_VISIBILITY_PRESET hidden)
+    CXX_STANDARD 23 CXX_STANDARD_REQUIRED ON CXX_EXTENSIONS OFF CXX_SCAN_FOR_MODULES OFF
+    CXX_VISIBILITY_PRESET hidden C_VISIBILITY_PRESET hidden)
 # The peers get this machine's instructions, as someone who cares for speed would build them. The crew and the read limit
 # are built as the program builds them, so that both processes read in the same way.
 target_compile_options(spiraltorch_bench_peers PRIVATE -Wall -Wextra $<$<BOOL:${ST_WARNINGS_AS_ERRORS}>:-Werror>

@@ -25,7 +25,7 @@ if("sse42" IN_LIST architecture_isas)
     set(simd128_flags -msse4.2 -mpopcnt)
 endif()
 # Files named *_vnni.c also get the byte dot products. A compiler without AVX-VNNI builds that file with plain AVX2. So does one whose
-# assembler lacks it: GCC 11 knows the flag, but binutils before 2.36 do not know the instructions.
+# assembler lacks it: GCC knows the flag, but binutils before 2.36 do not know the instructions.
 include(CheckCCompilerFlag)
 include(CheckCSourceCompiles)
 set(avx512_vnni_flags -mavx512vnni)

@@ -247,7 +247,7 @@ st_add_pytest(openmpi/library ARGS tests/mpi/test_mpi.py -k openmpi PYTHON bare 
 if(TARGET spiraltorch_python)
     st_add_pytest_files(spark tests/spark/test_*.py NEEDS clusters PARALLEL COST 90 ENV "ST_TEST_SPARK=${clusters}")
     st_add_test(setup/oldest_spark COMMAND sh tools/get_clusters.sh oldest-spark SETUP oldest_spark)
-    st_add_pytest(spark/oldest ARGS tests/spark/test_spark.py NEEDS oldest_spark PARALLEL COST 90
+    st_add_pytest(spark/oldest ARGS tests/spark/test_spark.py PYTHON system NEEDS oldest_spark PARALLEL COST 90
         ENV "ST_TEST_SPARK=${test_cache}/oldest-spark")
 endif()
 st_add_test(setup/zig COMMAND sh tools/get_zig.sh SETUP zig)
@@ -292,9 +292,8 @@ endforeach()
 # ---- other compilers: a process for each, to stay within the timeout ----------------------------------------------------
 set(other_compilers tests/compilers/test_other_compilers.py)
 set(whole_build PYTHON bare PARALLEL ENV "CMAKE_C_COMPILER_LAUNCHER=${CMAKE_C_COMPILER_LAUNCHER}")
-foreach(compiler IN ITEMS gcc-11 gcc clang)
+foreach(compiler IN ITEMS gcc-12 gcc clang)
     st_add_pytest(compilers/pip_with_${compiler} ARGS "${other_compilers}::test_pip_install[${compiler}]" ${whole_build})
 endforeach()
-st_add_pytest(compilers/older_gcc ARGS ${other_compilers} -k "older_gcc or gcc_8" ${whole_build})
 st_add_pytest(compilers/cmocka_2 ARGS ${other_compilers} -k cmocka ${whole_build})
 st_add_pytest(compilers/no_optional_libraries ARGS ${other_compilers} -k optional_libraries ${whole_build})

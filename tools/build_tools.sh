@@ -45,8 +45,8 @@ need_build_tools() {
     fi
     tools_version=$(cmake_version)
     case $tools_version in
-    '' | [0-2].* | 3.[0-9].* | 3.1[0-9].* | 3.2[01].*)
-        echo "CMake 3.22 or later is required, but the PATH has ${tools_version:-none}. $tools_pip cmake"
+    '' | [0-2].* | 3.[0-9].* | 3.1[0-9].* | 3.2[0-4].*)
+        echo "CMake 3.25 or later is required, but the PATH has ${tools_version:-none}. $tools_pip cmake"
         tools_status=1
         ;;
     esac
@@ -56,24 +56,4 @@ need_build_tools() {
     fi
     warn_of_earlier_tools
     return "$tools_status"
-}
-
-# configure_preset NAME OPTION... and build_preset NAME OPTION...: CMake reads CMakePresets.json from version 3.25 on. With these functions,
-# the two presets of build/release also work before that.
-configure_preset() {
-    case $1 in
-    release | quickstart)
-        tools_options=$(cmake "-DPRESET=$1" -P cmake/preset_options.cmake) || return
-        shift
-        # shellcheck disable=SC2086 # a list of words
-        cmake -G Ninja -S . -B build/release $tools_options "$@"
-        ;;
-    *) cmake --preset "$@" ;;
-    esac
-}
-build_preset() {
-    case $1 in
-    release) shift && cmake --build build/release "$@" ;;
-    *) cmake --build --preset "$@" ;;
-    esac
 }

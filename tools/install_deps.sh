@@ -33,7 +33,7 @@ for part in "$@"; do
         more=
         command -v java >/dev/null || more=default-jre-headless
         ;;
-    syntax | compilers) more=gcc-11 ;;
+    syntax | compilers) more=gcc-12 ;;
     lint) more="clang-format-14 clang-tidy-14 shellcheck" ;;
     web | firefox)
         more=

@@ -55,7 +55,7 @@ rolling=$(find src/algorithms/rolling -name '*.c' ! -name '*_avx2.c' | sort)
 warnings="$(sed -n 's/^ *set(warnings \(-Wall .*\))$/\1/p' cmake/st_compile.cmake) -Wno-enum-float-conversion -Werror"
 warnings="$warnings -Wno-gnu-statement-expression-from-macro-expansion" # in the macros of WASI's libc
 # shellcheck disable=SC2089 # the quotes are passed to zig literally
-flags="-std=gnu17 $warnings -include web/src/posix_stubs.h -ffp-contract=off -DST_VERSION_TEXT=\"$version\" -DST_ISAS_TEXT=\"portable\"
+flags="-std=gnu23 $warnings -include web/src/posix_stubs.h -ffp-contract=off -DST_VERSION_TEXT=\"$version\" -DST_ISAS_TEXT=\"portable\"
     -DST_COMPONENTS_TEXT=\"browser\" -DST_WITHOUT_BUCKETS"
 # All modules share one libc. It is built with atomics enabled, as shared memory requires, but uses none. The library's own sources are
 # compiled separately for each feature set.

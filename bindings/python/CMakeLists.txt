@@ -11,6 +11,10 @@ if(WIN32 AND CMAKE_CROSSCOMPILING) # tools/build_wheels.sh makes what this machi
     target_include_directories(Python::SABIModule INTERFACE "${Python_INCLUDE_DIR}")
     target_link_libraries(Python::SABIModule INTERFACE "${ST_PYTHON_IMPORT_LIBRARY}")
 endif()
+# A cross build uses this machine's Python, which needs no emulator. CMake 4.1 and later refuse to run it unless one is named.
+if(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
+    set(CMAKE_CROSSCOMPILING_EMULATOR env)
+endif()
 find_package(Python 3.11 REQUIRED COMPONENTS Interpreter ${module_component})
 
 file(GLOB_RECURSE binding_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/src/*.c")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Whole builds, as users make them, with the oldest compilers and with conda-forge's newest.
+"""Whole builds, as users make them, with the oldest GCC and with conda-forge's newest.
 
 conda's compilers have a C library of their own, so they cannot use most libraries of this system, although pkg-config reports them.
 """
@@ -13,17 +13,10 @@ import sys
 
 import pytest
 from building import run
-from host_compiler import OLDEST_GCC, HostCompiler
+from host_compiler import OLDEST_GCC
 from project_paths import CACHE, ROOT
 
 CONDA = next(filter(None, map(shutil.which, ["micromamba", "mamba", "conda"])), None)
-# The program and the packages of each compiler from conda-forge. RHEL 8 has GCC 8 and glibc 2.28, and Ubuntu 20.04 has GCC 9.
-FROM_CONDA = {
-    "gcc": ("gcc", ["gcc"]),
-    "clang": ("clang", ["clang"]),
-    "gcc-8": ("x86_64-conda-linux-gnu-gcc", ["gcc_linux-64=8", "sysroot_linux-64=2.28"]),
-    "gcc-9": ("x86_64-conda-linux-gnu-gcc", ["gcc_linux-64=9", "sysroot_linux-64=2.28"]),
-}
 PIP_COMMAND = "'pip install .'"
 
 
@@ -43,8 +36,7 @@ def install(name, packages):
 def compiler_path(name):
     if name == OLDEST_GCC:
         return shutil.which(name) or pytest.skip(f"needs {name} (Debian: {name})")
-    program, packages = FROM_CONDA[name]
-    return install(name, packages) / "bin" / program
+    return install(name, [name]) / "bin" / name
 
 
 @pytest.fixture
@@ -87,20 +79,6 @@ def test_pip_install(name, tree, tmp_path):
     if "hiredis: no" in features:  # such a build connects to nothing
         warning = output("-c", select.format("cpu"), ST_REDIS_URL="redis://127.0.0.1")
         assert "libhiredis-dev" in warning and PIP_COMMAND in warning
-
-
-@pytest.mark.parametrize("name", ["gcc-8", "gcc-9"])
-def test_selection_with_an_older_gcc(name, tree):
-    compiler = compiler_path(name)
-    build(["cmake", "--preset", "minimal"], tree, compiler)
-    build(["cmake", "--build", "build/minimal", "--target", "spiraltorch"], tree, compiler)
-    run([tree / "build/minimal/spiraltorch", "check", "cpu", "--quick"], SPIRALTORCH_HOME=tree / "state")
-
-
-def test_every_source_passes_the_front_end_of_gcc_8(tmp_path):
-    compiler = HostCompiler(compiler_path("gcc-8"), tmp_path)
-    errors = compiler.check(compiler.flags)
-    assert not errors, errors
 
 
 def test_the_c_tests_pass_with_cmocka_2(tree):

@@ -17,7 +17,7 @@ import compiler_cache
 from cross_compiler import FILES_PER_PROCESS, HEADER_FOLDERS, digest_of_headers, without_options
 from project_paths import ROOT
 
-OLDEST_GCC = "gcc-11"  # the oldest with which everything is tested; tools/install_deps.sh installs it
+OLDEST_GCC = "gcc-12"  # the oldest that is supported; tools/install_deps.sh installs it
 
 
 class HostCompiler:

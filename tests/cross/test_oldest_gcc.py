@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The library, the CLI and the Python extension pass the front end of GCC 11, the compiler of Ubuntu 22.04 and RHEL 9."""
+"""The library, the CLI and the Python extension pass the front end of GCC 12, the compiler of Debian 12."""
 import re
 import shutil
 
@@ -10,7 +10,7 @@ from project_paths import ROOT
 
 pytestmark = pytest.mark.skipif(shutil.which(OLDEST_GCC) is None, reason=f"needs {OLDEST_GCC} (Debian: {OLDEST_GCC})")
 
-# Versions of GCC differ in what they add to C17. Kernel templates are full of that.
+# Versions of GCC differ in what they add to standard C. Kernel templates are full of that.
 EXTENSIONS = re.compile(r'__builtin_|__attribute__|__asm__|_Pragma|#pragma|\b_mm|\.inc"')
 
 
@@ -39,6 +39,5 @@ def test_all_sources_compile(compiler):
 
 def test_a_builtin_of_a_later_version_is_an_error(compiler, tmp_path):
     source = tmp_path / "later.c"
-    source.write_text("typedef int pair __attribute__((vector_size(8)));\n"
-                      "void swap(pair *x) { (void)__builtin_shufflevector(*x, *x, 1, 0); }\n", encoding="utf-8")
-    assert "__builtin_shufflevector" in compiler.diagnostics([source], like=ROOT / "cli/main.c")
+    source.write_text("int bits(unsigned x) { return __builtin_popcountg(x); }\n", encoding="utf-8")
+    assert "__builtin_popcountg" in compiler.diagnostics([source], like=ROOT / "cli/main.c")

@@ -3,12 +3,10 @@
 
 The tools are scripts here, and dpkg knows no package. The build ends when CMake is asked to configure it.
 """
-import json
 import shutil
 import subprocess
 
 import pytest
-from building import run
 from project_paths import ROOT
 
 MOCKS = {
@@ -17,7 +15,7 @@ MOCKS = {
     "dpkg-query": "exit 1",
     "cc": "exit 0",
     "ninja": "exit 0",
-    "cmake": 'case $1 in --version) echo cmake version 3.22.1 ;; *) echo cmake >>"$HOME/calls"; exit 1 ;; esac',
+    "cmake": 'case $1 in --version) echo cmake version 3.25.1 ;; *) echo cmake >>"$HOME/calls"; exit 1 ;; esac',
 }
 
 
@@ -48,8 +46,8 @@ def test_it_goes_on_without_optional_packages(tmp_path, changes):
 
 @pytest.mark.parametrize(("changes", "message"), [
     ({"cc": None}, "A C compiler is required"), ({"cc": "exit 1"}, "A C compiler is required"), ({"ninja": None}, "Ninja is required"),
-    ({"cmake": None}, "CMake 3.22 or later is required, but the PATH has none"),
-    ({"cmake": MOCKS["cmake"].replace("3.22.1", "3.21.7")}, "the PATH has 3.21.7. Without root, run: python3 -m venv env")])
+    ({"cmake": None}, "CMake 3.25 or later is required, but the PATH has none"),
+    ({"cmake": MOCKS["cmake"].replace("3.25.1", "3.24.4")}, "the PATH has 3.24.4. Without root, run: python3 -m venv env")])
 def test_it_names_the_missing_tool(tmp_path, changes, message):
     printed, calls = quickstart(tmp_path, **changes)
     assert message in printed and printed.count("is required") == 1 and "cmake" not in calls
@@ -69,14 +67,3 @@ def test_it_names_the_tools_of_an_earlier_build(tmp_path, compiler, ninja, messa
 def test_a_member_of_the_group_sudo_is_asked_for_the_password(tmp_path):
     _, calls = quickstart(tmp_path, id=MOCKS["id"].replace("users", "users sudo"))
     assert any(call.startswith("sudo env") and "apt-get" in call for call in calls)
-
-
-@pytest.mark.parametrize("preset", ["release", "quickstart"])
-def test_an_older_cmake_gets_the_variables_of_the_presets(preset):
-    document = json.loads((ROOT / "CMakePresets.json").read_text(encoding="utf-8"))
-    version = json.loads(run(["cmake", "-E", "capabilities"]))["version"]
-    if (version["major"], version["minor"]) < (3, document["cmakeMinimumRequired"]["minor"]):
-        pytest.skip("this CMake cannot read the presets")
-    options = run(["cmake", f"-DPRESET={preset}", "-P", ROOT / "cmake/preset_options.cmake"]).split()
-    listed = run(["cmake", "--preset", preset, "-N"], ROOT).replace('"', "").split()
-    assert dict(option.removeprefix("-D").split("=") for option in options) == dict(word.split("=") for word in listed if "=" in word)

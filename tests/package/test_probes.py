@@ -8,7 +8,7 @@ import pytest
 from building import run
 from project_paths import ROOT
 
-PROJECT = f"""cmake_minimum_required(VERSION 3.22)
+PROJECT = f"""cmake_minimum_required(VERSION 3.25)
 project(probes C)
 list(APPEND CMAKE_MODULE_PATH "{ROOT}/cmake")
 find_package(Threads REQUIRED)
@@ -52,15 +52,15 @@ def test_a_library_counts_only_if_it_compiles_and_links(tmp_path):
     assert found() == {"usable", "loaded", "foreign_headers"}
 
 
-@pytest.mark.parametrize(("name", "version", "standard", "verdict"), [
-    ("GNU", "7.5.0", 11, "GCC 7.5.0 lacks C17, which every component needs"), ("GNU", "10.2.1", 17, "With GCC 10.2.1, only selection"),
-    ("GNU", "11.1.0", 17, ""), ("Clang", "13.0.1", 17, "Clang 13.0.1 is not tested"), ("Clang", "14.0.0", 17, "")])
-def test_only_a_compiler_that_cannot_work_is_refused(name, version, standard, verdict):
+@pytest.mark.parametrize(("name", "version", "verdict"), [
+    ("GNU", "11.4.0", "GCC 11.4.0 is too old: set CC"), ("GNU", "12.1.0", ""), ("Clang", "13.0.1", "Clang 13.0.1 is too old: set CC"),
+    ("Clang", "14.0.0", ""), ("AppleClang", "13.1.6", "")])
+def test_only_an_old_compiler_is_refused(name, version, verdict):
     done = subprocess.run(["cmake", f"-DCMAKE_C_COMPILER_ID={name}", f"-DCMAKE_C_COMPILER_VERSION={version}",
-                           f"-DCMAKE_C_COMPILE_FEATURES=c_std_{standard}", "-P", ROOT / "cmake/st_compiler_check.cmake"],
+                           "-P", ROOT / "cmake/st_compiler_check.cmake"],
                           env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=900, check=False)
-    assert (done.returncode != 0) == (standard < 17)
-    assert verdict in " ".join(done.stderr.split()) and bool(verdict) == bool(done.stderr)
+    assert (done.returncode != 0) == bool(verdict) == bool(done.stderr)
+    assert verdict in " ".join(done.stderr.split())
 
 
 def test_msvc_gets_one_message_before_anything_else_is_probed(tmp_path):

@@ -13,7 +13,7 @@ TOOLS = {
     "install_deps.sh": 'echo "installing $*"',
     "cache.sh": "ST_CACHE=cache",
     "progress.sh": "report_progress() { cat; }",
-    "build_tools.sh": "configure_preset() { false; }",
+    "build_tools.sh": "cmake() { false; }",
     "get_wgpu.sh": "exit 1",
     "get_python_peers.sh": "",
     "variables_to_clear.sh": "",

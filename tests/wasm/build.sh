@@ -19,7 +19,7 @@ copy_sources tests/kernel tests/property tests/support tests/unit tests/wasm
 # shellcheck disable=SC2046 # a list of words
 run_zig build-lib "-femit-bin=$out/library.a" $(library_arguments "$features" "$definitions" "$extra")
 
-test_flags="-std=gnu17 -O1 -g0 -w -ffp-contract=off $features -D_GNU_SOURCE= -D_WASI_EMULATED_SIGNAL
+test_flags="-std=gnu23 -O1 -g0 -w -ffp-contract=off $features -D_GNU_SOURCE= -D_WASI_EMULATED_SIGNAL
     -include tests/wasm/include/adapter.h -I tests/wasm/include -I tests/support"
 # The other helpers need files, sockets or a GPU.
 helpers=$(printf 'tests/support/%s.c\n' allocation_sweep arranged_rows decision default_seed dirty_host expected_ranks failing_host \

@@ -2,7 +2,6 @@
 /* code_few.inc - scans codes for a few queries, four rows at a time. The including file defines multiply_few. */
 #include <string.h>
 
-#include "base/convert_vector.h"
 #include "base/inline.h"
 #include "base/min_max.h"
 #include "nearest/code_kernels.h"

@@ -6,7 +6,6 @@
 #include "base/x86_intrinsics.h"
 #endif
 
-#include "base/convert_vector.h"
 #include "base/inline.h"
 #include "nearest/exact_kernels.h"
 

@@ -13,7 +13,6 @@
  */
 #include <string.h>
 
-#include "base/convert_vector.h"
 #include "base/inline.h"
 #include "base/invariant.h"
 #include "nearest/filter_kernels.h"

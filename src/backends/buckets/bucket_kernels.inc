@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* bucket_kernels.inc - defines the table KERNELS of bucket_kernels.h. The including file has included one of the vector_*.h headers. */
-#include "base/convert_vector.h"
 #include "base/min_max.h"
 #include "buckets/bucket_kernels.h"
 #include "cpu/vector/lanes.h"

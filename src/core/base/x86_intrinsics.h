@@ -8,7 +8,7 @@
 #ifndef ST_BASE_X86_INTRINSICS_H
 #define ST_BASE_X86_INTRINSICS_H
 
-#if defined(__clang__) || __GNUC__ < 11 || __GNUC__ > 16 || !defined(__AVX2__) || defined(_IMMINTRIN_H_INCLUDED)
+#if defined(__clang__) || __GNUC__ > 16 || !defined(__AVX2__) || defined(_IMMINTRIN_H_INCLUDED)
 #include <immintrin.h>
 #else
 #define _IMMINTRIN_H_INCLUDED /* NOLINT(bugprone-reserved-identifier) */
@@ -36,14 +36,6 @@
 #include <avx512vnnivlintrin.h>
 #endif
 /* clang-format on */
-#endif
-
-/* GCC 8 lacks all of these, and GCC 9 those for two halves. */
-#if !defined(__clang__) && __GNUC__ < 10
-#define _mm_loadu_si64(from) _mm_loadl_epi64((const void *)(from))
-#define _mm256_loadu2_m128(high, low) _mm256_set_m128(_mm_loadu_ps(high), _mm_loadu_ps(low))
-#define _mm256_loadu2_m128d(high, low) _mm256_set_m128d(_mm_loadu_pd(high), _mm_loadu_pd(low))
-#define _mm256_storeu2_m128d(high, low, v) (_mm_storeu_pd(low, _mm256_castpd256_pd128(v)), _mm_storeu_pd(high, _mm256_extractf128_pd(v, 1)))
 #endif
 
 #endif

@@ -10,8 +10,6 @@
  *   EACH_ROWS(do)   do(1) to do(ROWS)
  *   MULTIPLY_ADD    (a, b, c): a * b + c
  */
-#include "base/convert_vector.h"
-
 typedef REAL F(vector) __attribute__((vector_size(LANES * sizeof(REAL))));
 typedef REAL F(loose_vector) __attribute__((vector_size(LANES * sizeof(REAL)), aligned(sizeof(REAL))));
 

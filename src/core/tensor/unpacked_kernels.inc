@@ -17,7 +17,6 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/convert_vector.h"
 #include "base/inline.h"
 #include "tensor/shuffles.h"
 #include "tensor/unpacked_kernels.h"

@@ -3,7 +3,6 @@
  * row_sort_kernels.inc - defines the table ROW_SORT_KERNELS of row_sort_kernels.h. It is compiled with narrow_sorter.inc, so that both
  * share one copy of the sorting networks. A loop's last step overlaps the previous one, and ends with the elements.
  */
-#include "base/convert_vector.h"
 #include "cpu/sort/row_sort_kernels.h"
 #include "cpu/sort/word_sort.h"
 #include "cpu/topk/keys.h"
