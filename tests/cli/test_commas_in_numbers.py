@@ -102,12 +102,18 @@ def test_one_damaged_line_is_an_error_and_does_not_split_the_others(line, column
     assert "--delimiter , splits lines at them" in message
 
 
-@pytest.mark.parametrize("form", ["{} kr", "R$ {}", "{} z\N{LATIN SMALL LETTER L WITH STROKE}", "{} per day"])
+@pytest.mark.parametrize("form", ["{} kr", "{}kr", "R$ {}", "{} z\N{LATIN SMALL LETTER L WITH STROKE}", "{} per day"])
 @pytest.mark.parametrize("header, column", [("", 1), ("", -1), ("price\n", 1), ("price\n", -1), ("price\n", "price")])
 def test_amounts_in_an_unknown_unit_are_read_whole_or_refused(form, header, column):
     text = header + "".join(form.format(amount) + "\n" for amount in ["1,50", "2,75"])
     done = run("topk", "-k", 1, "--column", column, *DECIMAL, input=text)
     assert done.out.endswith("\t2.75\n") or (done.out == "" and "is not a number" in done.err), done
+
+
+@pytest.mark.parametrize("text", ["price\nR$1,50\nR$2,75\n", "price\nR$ 1 234,50\nR$ 2 000,25\n", "price\nRoom 1,25\nRoom 2,30\n"])
+def test_the_error_for_an_unknown_unit_in_front_says_how_to_split(text):
+    message = run("topk", "-k", 1, "--column", "price", *DECIMAL, input=text, check=1).err
+    assert "is not a number" in message and "--delimiter , splits lines at them" in message
 
 
 def test_a_split_below_prose_gets_a_note():
@@ -169,6 +175,7 @@ def test_spaces_may_separate_thousands(space):
         ("EUR,897\nEUR,198\n", ["--column", -1, *DECIMAL]),
         ('"Weight, kg",count\n70,120\n80,135\n', ["--column", 1, *DECIMAL]),
         ("FY 2023,2024\n1,500\n2,750\n", ["--column", -1, *DECIMAL]),
+        ("1,5,ann\n2,7,bob\n", ["--column", 1, *DECIMAL]),
         ("a1,5\na2,7\n", ["--column", -1, *DECIMAL]),
         ("a,b\n1,5\n2\n3,7\n", ["--column", 1, *DECIMAL]),
         ("Report\na,b\n1,5\n2,4\n3,7\n", ["--column", 1, "--missing", "any", *DECIMAL]),

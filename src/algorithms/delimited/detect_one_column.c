@@ -46,17 +46,18 @@ static int is_one_number(const st_dialect *dialect, st_plain_field line) {
     return st_cell_kind(&rules, line) == ST_CELL_NUMBER || st_cell_kind(&rules, number) == ST_CELL_NUMBER || is_one_duration(dialect, line);
 }
 
-/* Whether line `at` is one number with a comma, and words without digits or commas: an amount in an unknown unit, such as "1,50 kr". */
-static int is_number_among_words(const st_dialect *dialect, const st_first_lines *lines, int at) {
-    st_plain_fields words = st_first_lines_fields(&st_words, lines, at);
-    st_plain_field word;
-    int numbers = 0;
-    while (st_plain_fields_next(&words, &word)) {
-        int is_text = 1;
-        for (size_t i = 0; i < word.length; i++) is_text &= !st_is_one_of(word.text[i], ",0123456789");
-        if (!is_text && (numbers++ > 0 || !is_one_number(dialect, word))) return 0;
-    }
-    return numbers == 1;
+/*
+ * Whether line `at`, which must have a digit, is one number with an unknown unit, such as 1,50kr. A unit in front, as in R$1,50, could be
+ * part of an id, as in a1,5, so it counts only below a first line of one field.
+ */
+static int has_unknown_unit(const st_dialect *dialect, const st_first_lines *lines, int at) {
+    const st_plain_field line = st_line_at(lines, at);
+    st_plain_field digits = line;
+    while (!st_is_digit(digits.text[0])) digits.text++, digits.length--;
+    while (!st_is_digit(digits.text[digits.length - 1])) digits.length--;
+
+    if (digits.length == line.length || st_first_lines_width(dialect, lines, at) != 2) return 0;
+    return (digits.text == line.text || st_first_lines_width(dialect, lines, 0) == 1) && is_one_number(dialect, digits);
 }
 
 /* Whether the options select more columns than a whole line gives. The first and the last, as in by=1 and column=-1, count as two. */
@@ -70,7 +71,8 @@ static int selects_several(const st_delimited_options *options, const st_first_l
 
 /* What a line is that its commas would split into several fields. */
 typedef enum line_kind {
-    NUMBER,    /* 1,5, or "1,50 kr", which is then an error */
+    NUMBER,    /* 1,5 */
+    AMOUNT,    /* a number with an unknown unit, which is an error in one column: 1,50kr */
     ID,        /* a number that may be an id and a number: SKU100,5 */
     OPEN_END,  /* a number that may be a row with an empty field: "2," */
     DASH,      /* a price or an empty reading with a dash for its decimals: 8,- or --,- */
@@ -91,7 +93,7 @@ static line_kind classify(const st_dialect *dialect, const st_first_lines *lines
     if (is_number && !is_in_digits) return OPEN_END;
     if (is_number) return begins_with_code(line, "-0123456789") ? ID : NUMBER;
     if (line.text[0] == '"') return ROW;
-    if (is_in_digits && is_number_among_words(dialect, lines, at)) return NUMBER;
+    if (is_in_digits && has_unknown_unit(dialect, lines, at)) return AMOUNT;
     if (dialect->cells.decimal == ',' && after > 0 && comma[1] == '-' && (after == 1 || !st_is_digit(comma[2]))) return DASH;
     if (after > 0 && comma[1] == ' ' && !is_one_number(dialect, st_field_at(dialect, lines, at, 0))) return PROSE;
     if (st_first_lines_filled(dialect, lines, at) == 0) return EMPTY_ROW;
@@ -120,12 +122,12 @@ int st_is_column_of_numbers(const st_delimited_options *options, st_dialect *dia
             continue;
         }
         const line_kind kind = classify(dialect, &lines, i, is_number);
-        is_below_header |= i > 0 && kind == NUMBER; /* a first line such as "FY 2023,2024" may be a header */
+        is_below_header |= kind == AMOUNT;
         if (!is_below_header && kind != DASH && kind != PROSE) return 0;
         has_prose_header |= !is_below_header && kind == PROSE;
         counts[kind]++;
     }
-    const int numbers = counts[NUMBER] + counts[ID] + counts[OPEN_END];
+    const int numbers = counts[NUMBER] + counts[AMOUNT] + counts[ID] + counts[OPEN_END];
     const int rows = counts[ROW] + counts[DAMAGED] + counts[EMPTY_ROW];
     const int suggests_table = has_prose_header || counts[ROW] + counts[EMPTY_ROW] + counts[ID] + counts[DASH] > 0;
     if (numbers == 0) return rows == 0 && !has_words && st_first_lines_width(dialect, &lines, 0) == 1;
@@ -133,6 +135,6 @@ int st_is_column_of_numbers(const st_delimited_options *options, st_dialect *dia
         st_note_split_at_commas(dialect);
         return 0;
     }
-    if (rows + counts[OPEN_END] + counts[DASH] + counts[PROSE] + counts[NAMES] > 0) st_note_commas_in_numbers(dialect);
+    if (rows + counts[AMOUNT] + counts[OPEN_END] + counts[DASH] + counts[PROSE] + counts[NAMES] > 0) st_note_commas_in_numbers(dialect);
     return 1;
 }
