@@ -7,10 +7,16 @@ set -eu
 cd "$(dirname "$0")/.."
 . tools/cache.sh
 folder=$ST_CACHE/web-${1:-peers}
+case $(node --version 2>/dev/null) in
+'' | v[0-9].* | v1[0-9].* | v2[0-5].*)
+    echo "Node 26 or later is required, which Debian 12 lacks. Put it on the PATH: take it from nodejs.org, or conda-forge's nodejs." >&2
+    exit 1
+    ;;
+esac
 mkdir -p "$folder"
 if ! cmp -s tests/web/peers/package-lock.json "$folder/installed" || [ ! -d "$folder/node_modules/esbuild" ]; then
     cp tests/web/peers/package.json tests/web/peers/package-lock.json "$folder/"
-    if ! (cd "$folder" && npm ci --engine-strict --no-bin-links --ignore-scripts --no-audit --no-fund ${1:+--omit=dev}) >"$folder.log" 2>&1; then
+    if ! (cd "$folder" && npm ci --no-bin-links --ignore-scripts --no-audit --no-fund ${1:+--omit=dev}) >"$folder.log" 2>&1; then
         cat "$folder.log" >&2
         exit 1
     fi

@@ -80,7 +80,7 @@ def build_program(folder: Path, *, cross: bool = False, static_library: Path | N
         execute(cxx_compiler, "-std=c++17", "-O3", *target, "-DHWY_SHARED_DEFINE", f"-I{highway}/include", "-c", HERE / "highway.cpp",
                 "-o", folder / "highway.o")
         inputs += [folder / "highway.o", f"-L{highway}/lib", f"-Wl,-rpath,{highway}/lib", "-lhwy_contrib", "-lhwy"]
-    execute(c_compiler, "-std=gnu17", "-O2", *defines, f"-I{ROOT}/include", "-c", HERE / "workloads.c", "-o", folder / "workloads.o")
+    execute(c_compiler, "-std=gnu2x", "-O2", *defines, f"-I{ROOT}/include", "-c", HERE / "workloads.c", "-o", folder / "workloads.o")
     static = ["-static"] if cross and not highway else []  # QEMU names only the functions of the program itself
     execute(cxx_compiler if highway else c_compiler, *static, *inputs, "-ldl", "-o", folder / "workloads")
     return folder / "workloads"

@@ -35,7 +35,7 @@ def judge(tmp_path_factory):
         pytest.skip("no C compiler: set CC")
     folder = tmp_path_factory.mktemp("judge")
     (folder / "driver.c").write_text(DRIVER)
-    build = subprocess.run([CC, "-std=gnu17", "-shared", "-fPIC", "-O1", f"-I{ROOT}/cli", f"-I{ROOT}/include", *GROUPS,
+    build = subprocess.run([CC, "-std=gnu2x", "-shared", "-fPIC", "-O1", f"-I{ROOT}/cli", f"-I{ROOT}/include", *GROUPS,
                             folder / "driver.c", ROOT / "cli/bench/bench_verify.c", ROOT / "cli/bench/bench_peers.c", "-o",
                             folder / "judge.so"], capture_output=True, text=True, timeout=900)
     assert build.returncode == 0, build.stderr

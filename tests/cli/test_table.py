@@ -413,7 +413,7 @@ int main(void) {
 }
 """, encoding="utf-8")
     program = tmp_path / "calls"
-    subprocess.run(["gcc", "-std=gnu17", *FLAGS, f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *GROUPS, source,
+    subprocess.run(["gcc", "-std=gnu2x", *FLAGS, f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *GROUPS, source,
                     ROOT / "src/runtime/plan/choose.c", BUILD / "libspiraltorch.a", "-ljansson", "-lm", "-pthread", "-o", program],
                    check=True, timeout=900)
     done = subprocess.run([program], capture_output=True, text=True, timeout=900)
@@ -438,7 +438,7 @@ int main(void) {
 """, encoding="utf-8")
     program = tmp_path / "reads"
     sanitize = {"asan": ["-fsanitize=address,undefined"], "tsan": ["-fsanitize=thread"], None: []}[SANITIZER]
-    subprocess.run(["gcc", "-std=gnu17", *FLAGS, *sanitize, f"-I{ROOT}/include", *GROUPS, source,
+    subprocess.run(["gcc", "-std=gnu2x", *FLAGS, *sanitize, f"-I{ROOT}/include", *GROUPS, source,
                     ROOT / "src/core/base/default_json_parser.c", BUILD / "libspiraltorch.a", "-lm", "-pthread", "-o", program],
                    check=True, timeout=900)
     done = subprocess.run([program], capture_output=True, text=True, timeout=900)

@@ -25,10 +25,10 @@ function run(file, ...words) {
     return execFileSync(process.execPath, [file, ...words], { cwd: project, encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
 }
 
-/** What Node prints, of which nothing may be a warning. */
-function quietly(words) {
+/** What Node prints, of which nothing may be a warning, except one that a tool always gives. */
+function quietly(words, expected = '') {
     const { status, stdout, stderr } = spawnSync(process.execPath, words, { cwd: project, encoding: 'utf8' });
-    assert.deepEqual([status, stderr], [0, ''], stdout);
+    assert.deepEqual([status, stderr], [0, expected], stdout);
     return stdout;
 }
 
@@ -144,7 +144,8 @@ import { load } from 'spiraltorch';
 import { expect, test } from 'vitest';
 test('ranks', async () => expect([typeof document, await ${ranking}]).toEqual(['object', '${RIGHT}']), 60000);`);
     }
-    assert.match(quietly([peer('vitest/vitest.mjs'), 'run', '--no-color']), /Tests {2}2 passed/);
+    const closing = 'Scripts may close only the windows that were opened by them.\n'; // from happy-dom, even for an empty test
+    assert.match(quietly([peer('vitest/vitest.mjs'), 'run', '--no-color'], closing), /Tests {2}2 passed/);
 });
 
 test('pages have it by webpack, from another origin and in a service worker; a policy is named', { skip: needs.skip || missing('chromium') }, async () => {
