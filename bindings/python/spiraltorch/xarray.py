@@ -176,11 +176,12 @@ def _select_lazily(coordinate: Any, dim: Any, places: Any) -> Any:
     if not isinstance(coordinate.dtype, np.dtype):
         deferred = _indexing.LazilyIndexedArray(_DeferredCoordinate(coordinate, places.data))
         return xr.Variable(places.dims, _indexing.MemoryCachedArray(deferred), coordinate.attrs)
-    own = coordinate if coordinate.chunks is not None else xr.Variable(coordinate.dims, np.asarray(coordinate.values)).chunk(-1)
+    data, unit = _bare(coordinate.data)
+    own = xr.Variable(coordinate.dims, data) if hasattr(data, "chunks") else xr.Variable(coordinate.dims, np.asarray(data)).chunk(-1)
     taken = xr.apply_ufunc(_at, own, places, input_core_dims=[[dim], ["rank"]], output_core_dims=[["rank"]],
                            dask="parallelized", output_dtypes=[own.dtype], dask_gufunc_kwargs={"allow_rechunk": True})
     order = list(dict.fromkeys(new for old in coordinate.dims for new in (places.dims if old == dim else [old])))
-    return xr.Variable(order, taken.transpose(*order).data, coordinate.attrs)
+    return xr.Variable(order, units.with_unit(taken.transpose(*order).data, unit), coordinate.attrs)
 
 
 def _are_plain(array: Any, coordinates: dict[Any, Any]) -> bool:

@@ -21,6 +21,14 @@ def test_xarray_keeps_the_unit(is_chunked):
         assert np.asarray(found.data.magnitude).tolist() == wanted
 
 
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("depths", [np.arange(4.0), da.arange(4.0, chunks=2)], ids=["in memory", "chunked"])
+def test_the_top_k_of_a_chunked_array_keeps_the_unit_of_a_coordinate(depths):
+    array = xr.DataArray(da.from_array(NUMBERS, 2), dims=["x", "t"], coords={"depth": ("t", pint.Quantity(depths, "m"))})
+    found = st.xarray.topk(array, 1, "t").depth.data
+    assert (found.units, found.magnitude.compute().tolist()) == (array.depth.data.units, [[2], [1]])
+
+
 @pytest.mark.parametrize("name", ["median", "nanmedian"])
 def test_numpys_medians_reach_dasks(name):
     found = getattr(st.numpy, name)(da.from_array(NUMBERS, 2), axis=1)
