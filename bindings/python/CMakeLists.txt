@@ -58,6 +58,8 @@ if(CMAKE_SYSTEM_NAME STREQUAL "Linux")
     # Beside this package is where pip puts NVIDIA's compilers.
     set_target_properties(spiraltorch_python PROPERTIES INSTALL_RPATH "\$ORIGIN/../nvidia/cu13/lib:\$ORIGIN/../nvidia/cuda_nvrtc/lib")
     set_property(TARGET spiraltorch_python APPEND PROPERTY BUILD_RPATH "$<TARGET_PROPERTY:spiraltorch_python,INSTALL_RPATH>")
+    # conda's linker would otherwise write an RPATH, which overrides LD_LIBRARY_PATH, instead of a RUNPATH.
+    target_link_options(spiraltorch_python PRIVATE LINKER:--enable-new-dtags)
 endif()
 
 file(GLOB_RECURSE package_files RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}" CONFIGURE_DEPENDS
