@@ -252,7 +252,7 @@ if(TARGET spiraltorch_python)
     st_add_pytest_files(spark tests/spark/test_*.py NEEDS clusters PARALLEL COST 90 ENV "ST_TEST_SPARK=${clusters}")
     st_add_test(setup/oldest_spark COMMAND sh tools/get_clusters.sh oldest-spark SETUP oldest_spark)
     st_add_pytest(spark/oldest ARGS tests/spark/test_spark.py PYTHON system NEEDS oldest_spark PARALLEL COST 90
-        ENV "ST_TEST_SPARK=${test_cache}/oldest-spark")
+        ENV "ST_TEST_SPARK=${test_cache}/oldest-spark" JAVA_HOME=/usr/lib/jvm/default-java) # Debian's 17; Spark 3.5 fails on Java 25
 endif()
 st_add_test(setup/zig COMMAND sh tools/get_zig.sh SETUP zig)
 st_add_pytest_files(package tests/package/test_*.py EXCEPT "^test_(minimal|quickstart|recipes|wheel)$" PYTHON system NEEDS zig COST 10)

@@ -29,10 +29,7 @@ for part in "$@"; do
     cli) more="valgrind xz-utils zstd" ;;
     scaling) more="valgrind" ;;
     mpi | openmpi) more="mpich libmpich-dev" ;;
-    spark)
-        more=
-        command -v java >/dev/null || more=default-jre-headless
-        ;;
+    spark) more=default-jre-headless ;;
     syntax | compilers) more=gcc-12 ;;
     lint) more="clang-format-14 clang-tidy-14 shellcheck" ;;
     web | firefox)
