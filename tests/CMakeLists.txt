@@ -152,12 +152,10 @@ if(ST_BUILD_TESTS)
         set_target_properties(scaling_model cli_model PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/scaling")
     endif()
 
-    # What tests/gpu/run.py times and checks on a machine with a GPU.
-    st_test_program(resident gpu/resident.c)
-    st_test_program(resident_fft gpu/resident_fft.c)
+    # For tests/gpu/run.py, on a machine with a GPU.
     st_test_program(promises gpu/promises.c)
     target_link_libraries(promises PRIVATE ${CMAKE_DL_LIBS})
-    set_target_properties(resident resident_fft promises PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/gpu")
+    set_target_properties(promises PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/gpu")
     # What tests/nvrtc has NVIDIA's compiler look at.
     st_test_program(kernel_texts nvrtc/kernel_texts.c)
     set_target_properties(kernel_texts PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_CURRENT_BINARY_DIR}/nvrtc")

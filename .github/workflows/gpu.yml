@@ -10,14 +10,14 @@ on:
         type: choice
         options: ["cuda:0", "hip:0", "wgpu:0", "mps:0"]
       seconds:
-        description: The time for the whole run; random configurations get what is left
+        description: The time for random selections
         type: number
-        default: 540
+        default: 120
 
 permissions:
   contents: read
 
-# Two runs on one GPU would disturb each other's timings.
+# Two runs could exhaust one GPU's memory.
 concurrency: gpu
 
 jobs:
@@ -30,7 +30,4 @@ jobs:
       - env:
           DEVICE: ${{ inputs.device }}
           TIME_LIMIT: ${{ inputs.seconds }}
-        run: python3 tests/gpu/run.py --device "$DEVICE" --seconds "$TIME_LIMIT" --out build/gpu-results
-      - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v7
-        with: { name: gpu-results, path: build/gpu-results }
+        run: python3 tests/gpu/run.py --device "$DEVICE" --seconds "$TIME_LIMIT"

@@ -1,88 +1,76 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Builds, times and checks the GPU backends on a machine with a GPU, in one go, and prints a short table.
+"""Checks a real GPU: the promises that drivers do not make, random selections against the scalar reference, and tensors.
 
-    python3 tests/gpu/run.py [--device cuda:0] [--build build/gpu] [--out FOLDER] [--seconds 540] [--quick] [--all]
-                             [--tune SECONDS] [--sanitize SECONDS] [--no-tensors]
+It times nothing; bench/gpu does that. The exit status is 0 only if every part passed.
 
-It builds the library, and tries what drivers do not promise: host memory may change behind an upload, and on CUDA memory and plans may
-go while runs use them, and pointers of other contexts are refused. It times TopK of data that lies on the device, f32 and bf16, beside
-all that is installed of torch.topk, CuPy, CUB's sort, RAFT and FlashInfer, and measures the copy bandwidth in the same run: a copy
-counts bytes read and written, ours the bytes read. Then medians, sorts and short rows, beside torch. Then transforms of complex f32 lines,
-beside torch.fft, which count bytes read and written once. Each answer is compared with the CPU's. Then it runs random configurations
-strictly on the device (never a fallback) for as long as --seconds leaves, which count from the start.
-
-Last, outside of that time, it checks tensors on the device against the CPU, and times training steps, beside PyTorch if that finds a GPU
-(tensors.py). This needs Python's headers, and uses cmocka and pytest if they are installed. --no-tensors leaves it out.
-
---tune measures candidates for these cases first, so that the plans are those of a tuned table, and says at the end what the engine's
-choice costs against the best candidate. --sanitize runs random configurations under compute-sanitizer: memcheck, then racecheck.
-What was timed is also written to FOLDER/gpu.json, case by case, and the table to FOLDER/tuner.json.
-
-Needs a C compiler, CMake and numpy; for cuda the driver and NVRTC (PyPI: nvidia-cuda-nvrtc), or what ST_CUDA_LIBRARY and
-ST_NVRTC_LIBRARY name, such as the stand-ins of tests/simt, with --quick; for hip ROCm, or what ST_HIP_LIBRARY names; for wgpu and mps the
-library and headers that tools/get_wgpu.sh puts into build/wgpu, with no network where they are there (or ST_WGPU_INCLUDE and
-ST_WGPU_LIBRARY).
+Building needs a C compiler and CMake, and the tensors' tests need cmocka, pytest and NumPy. CUDA needs NVRTC (PyPI: nvidia-cuda-nvrtc),
+and HIP needs ROCm. For wgpu and mps, tools/get_wgpu.sh downloads wgpu-native, unless ST_WGPU_LIBRARY and ST_WGPU_INCLUDE name a copy.
+With --quick, ST_CUDA_LIBRARY and ST_NVRTC_LIBRARY may name the emulator of tests/simt.
 """
+
 import argparse
+import concurrent.futures
+import importlib.util
 import json
 import os
 import pathlib
+import random
+import re
 import shutil
 import site
 import subprocess
 import sys
 import tempfile
-import time
-
-import numpy
-import peers
-import tensors
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.append(str(ROOT / "tests/support"))
 import known_environment  # noqa: E402
 
-# dtype, rows, cols, k; and the least that is asked for: share of the copy bandwidth, times as fast as the fastest peer.
-CASES = [
-    # the shapes of docs/benchmarks/gpu-simulated.md; its mid-k and medians are the first ORDER_CASES
-    *(("f32", rows, cols, k, None, 1) for rows, cols, k in ((320, 65536, 1024), (8, 65536, 1024), (1, 131072, 50), (8, 131072, 50),
-                                                            (80, 131072, 50), (80, 32768, 2048), (320, 16384, 100), (4080, 64, 8),
-                                                            (4080, 256, 8))),
-    ("bf16", 80, 131072, 50, None, 1),
-    *(("f32", rows, cols, k, 0.65 if k == 2048 else 0.8, 1)
-      for rows, cols in ((1024, 65536), (64, 1 << 20), (8192, 8192)) for k in (1, 8, 64, 256, 2048)),
-    ("f32", 1, 1 << 27, 64, 0.75, 1), ("f32", 131072, 128, 8, 0.6, 1),
-    ("bf16", 64, 131072, 2048, None, 1), ("bf16", 1024, 65536, 64, 0.6, 1),
-    ("f32", 1, 64, 1, None, None),  # what a call takes that has next to nothing to do: the floor under all others
-]
-# kind (resident.c), rows, cols, k, of f32: medians, a large top-k, sorts, short rows and stacks of frames
-ORDER_CASES = [("midk", 8, 65536, 1024), ("midk", 1280, 1024, 1),
-               ("midk", 1, 1 << 24, 1), ("topk", 1, 1 << 24, 1 << 22), ("topk", 1, 1 << 22, 1 << 22), ("midk", 1, 100_000_000, 1),
-               ("midk", 64, 1 << 18, 1), ("topk", 64, 1 << 18, 1 << 18), ("midk", 1 << 21, 9, 1), ("stack", 1 << 21, 9, 1),
-               ("stack", 1 << 19, 32, 1)]
-QUICK_ORDER_CASES = [("midk", 1, 40000, 1), ("topk", 1, 40000, 40000), ("stack", 1000, 9, 1)]
-# rows, cols, and the least share of the copy bandwidth
-TRANSFORMS = [(16384, 1024, 0.6), (262144, 64, None), (1024, 16384, None), (16, 1 << 20, None), (16384, 1000, None), (16384, 1021, None)]
-QUICK_TRANSFORMS = [(8, 1024, None), (3, 100, None)]
-QUICK = [("f32", 8, 4096, 8, None, None), ("bf16", 8, 4096, 64, None, None), ("f32", 100, 128, 8, None, None)]
+PARTS = ("promises", "selections", "memcheck", "racecheck", "primitives", "python")
+PRIMITIVES = sorted(path.stem for path in (ROOT / "tests/accelerator").glob("test_*.c"))
+# The lines with the counts of rank_check, compute-sanitizer, cmocka and pytest.
+SUMMARY = re.compile(r"\d+ configurations, .*|\w+ SUMMARY: .*|\d+ test\(s\) run|\d+ passed.* in .*")
 
 
-def build(folder):
-    options = ["-DCMAKE_BUILD_TYPE=Release"]
+def succeeds(title, command, timeout=1800):
+    """Run a command, and print its summary, or all its output if it fails."""
+    try:
+        done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=timeout, check=False)
+    except subprocess.TimeoutExpired as error:
+        print(f"{(error.output or b'').decode(errors='replace')}\n{title}: HANGS")
+        return False
+    output = done.stdout.decode(errors="replace").strip()
+    if done.returncode == 0:
+        print(f"{title}: passed", *SUMMARY.findall(output), sep="; ")
+    else:
+        print(f"{output}\n{title}: FAILED with exit status {done.returncode}")
+    return done.returncode == 0
+
+
+def all_succeed(commands, jobs, timeout=1800):
+    """Run the commands of a dict by title, several at a time: compiling their kernels takes far longer than running them."""
+    with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
+        return all(list(pool.map(lambda item: succeeds(*item, timeout), commands.items())))
+
+
+def build(given):
+    options = ["-DCMAKE_BUILD_TYPE=Release", f"-DST_BUILD_PYTHON={'python' in given.parts}", f"-DPython_EXECUTABLE={sys.executable}"]
     if os.environ.get("ST_WGPU_INCLUDE"):
         options.append(f"-DST_WGPU_INCLUDE={os.environ['ST_WGPU_INCLUDE']}")
-    subprocess.run(["cmake", "-S", ROOT, "-B", folder, *options], check=True, stdout=subprocess.DEVNULL)
-    jobs = str(os.cpu_count() or 1)
-    targets = ["spiraltorch", "rank_check", "resident", "resident_fft", "promises"]
-    built = subprocess.run(["cmake", "--build", folder, "-j", jobs, "--target", *targets], stdout=subprocess.PIPE,
-                           stderr=subprocess.STDOUT, text=True, check=False)
-    if built.returncode != 0:
-        sys.exit(f"{built.stdout}\nthe build failed")
+    if not succeeds("configuring", ["cmake", "-S", ROOT, "-B", given.build, *options]):
+        sys.exit(1)
+    targets = ["spiraltorch", "rank_check", "promises"] + ["spiraltorch_python"] * ("python" in given.parts)
+    if "primitives" in given.parts:
+        if "CMOCKA_LIBRARY-NOTFOUND" in (given.build / "CMakeCache.txt").read_text(encoding="utf-8"):
+            sys.exit("the part primitives needs cmocka (Debian: libcmocka-dev); install it, or name the other parts")
+        targets += [f"accelerator_{name}" for name in PRIMITIVES]
+    if not succeeds("building", ["cmake", "--build", given.build, "-j", str(given.jobs), "--target", *targets], None):
+        sys.exit(1)
 
 
 def find_wgpu():
-    """Names the library of build/wgpu to all programs that run from here, unless the environment names another."""
+    """Name the library of build/wgpu to all programs that run from here, unless the environment names another."""
     if not os.environ.get("ST_WGPU_LIBRARY"):
         found = subprocess.run([ROOT / "tools/get_wgpu.sh"], stdout=subprocess.PIPE, text=True, check=False)
         if found.returncode != 0:
@@ -90,196 +78,81 @@ def find_wgpu():
         os.environ["ST_WGPU_LIBRARY"] = found.stdout.splitlines()[-1]
 
 
-def find_device(folder, device, software_will_do):
-    """Prints the devices, and ends where the one that is meant does not run or is no GPU."""
-    subprocess.run([folder / "spiraltorch", "devices"], check=True)
-    listed = subprocess.run([folder / "spiraltorch", "devices", "--json"], stdout=subprocess.PIPE, text=True, check=True)
-    found = [entry for entry in json.loads(listed.stdout) if entry["id"] == device]
-    if not found or not found[0]["available"]:
-        sys.exit(f"{device} is not available: {found[0]['reason'] if found else 'no such device'}")
-    if found[0]["software"] and not software_will_do:
-        sys.exit(f"{device} is {found[0]['name']}, a software adapter: no GPU's driver was found (--quick takes it all the same)")
-
-
-def check(folder, device, configs, seconds):
-    """Random configurations against the scalar reference, bit for bit: so many, or as many as there is time for."""
-    command = [folder / "tests/property/rank_check", "--backend", device, "--configs", str(configs), "--seconds", str(seconds)]
-    try:
-        return subprocess.run(command, check=False, timeout=seconds + 30).returncode == 0
-    except subprocess.TimeoutExpired:
-        print("rank_check HANGS: it did not stop when its time was over")
-        return False
-
-
-def keeps_promises(folder, device):
-    """Whether the device does what drivers do not promise (promises.c)."""
-    try:
-        return subprocess.run([folder / "tests/gpu/promises", device], check=False, timeout=120).returncode == 0
-    except subprocess.TimeoutExpired:
-        print("promises HANGS")
-        return False
+def find_device(given):
+    """Print the device, and exit if it does not run or is no GPU."""
+    listed = subprocess.run([given.build / "spiraltorch", "devices", "--json"], stdout=subprocess.PIPE, text=True, check=True)
+    found = next((entry for entry in json.loads(listed.stdout) if entry["id"] == given.device), None)
+    if not found or not found["available"]:
+        sys.exit(f"{given.device} is not available: {found['reason'] if found else 'no such device'}")
+    if found["software"] and not given.quick:
+        sys.exit(f"{given.device} is {found['name']}, a software adapter: no GPU's driver was found (--quick takes it all the same)")
+    print(f"{given.device}: {found['name']}, driver {found['driver']}")
 
 
 def find_sanitizer():
-    """compute-sanitizer of a toolkit, or of PyPI's nvidia-cuda-sanitizer-api."""
+    """Return compute-sanitizer of a toolkit, or of PyPI's nvidia-cuda-sanitizer-api."""
     found = shutil.which("compute-sanitizer", path=os.pathsep.join([os.environ.get("PATH", ""), "/usr/local/cuda/bin"]))
-    for folder in [] if found else [*site.getsitepackages(), site.getusersitepackages()]:
-        found = found or next(map(str, pathlib.Path(folder).glob("nvidia/**/compute-sanitizer")), None)
+    for folder in [*site.getsitepackages(), site.getusersitepackages()]:
+        found = found or next(pathlib.Path(folder).glob("nvidia/**/compute-sanitizer"), None)
     return found
 
 
-def sanitize(folder, device, seconds):
-    """Random configurations under memcheck and racecheck; whether both found nothing."""
+def check_selections(given, title, wrapper=()):
+    """Compare random configurations with the scalar reference, bit for bit. Each job has a seed of its own."""
+    command = [*wrapper, given.build / "tests/property/rank_check", "--backend", given.device, "--seconds", str(given.seconds),
+               "--configs", "20" if given.quick else "20000"]
+    seeds = range(given.seed, given.seed + given.jobs)
+    return all_succeed({f"{title}, seed {seed}": [*command, "--seed", str(seed)] for seed in seeds}, given.jobs, given.seconds + 120)
+
+
+def run_part(part, given):
+    if part == "promises":
+        return succeeds(part, [given.build / "tests/gpu/promises", given.device], 120)
+    if part == "selections":
+        return check_selections(given, part)
+    if part == "primitives":
+        names = ["test_queue"] if given.quick else PRIMITIVES
+        return all_succeed({name: [given.build / "tests/accelerator" / name] for name in names}, given.jobs)
+    if part == "python":
+        workers = ["-n", str(given.jobs)] if importlib.util.find_spec("xdist") else []
+        tests = "tests/python/gpu/test_gpu_labels.py" if given.quick else "tests/python/gpu"
+        return succeeds(tests, [sys.executable, "-m", "pytest", "-q", *workers, tests])
     sanitizer = find_sanitizer()
     if not sanitizer:
-        print("compute-sanitizer is not installed (PyPI: nvidia-cuda-sanitizer-api)")
+        print(f"{part}: FAILED: compute-sanitizer is not installed (PyPI: nvidia-cuda-sanitizer-api)")
         return False
-    passed = True
-    for tool in ("memcheck", "racecheck"):
-        command = [sanitizer, "--tool", tool, "--error-exitcode", "9", folder / "tests/property/rank_check", "--backend", device,
-                   "--configs", "2000", "--seconds", str(seconds // 2)]
-        ended = subprocess.run(command, check=False).returncode
-        print(f"{tool}: {'clean' if ended == 0 else f'exit status {ended}'}")
-        passed &= ended == 0
-    return passed
-
-
-def tune(folder, device, cases, given):
-    """Measures candidates for the cases, and has the engine choose by what was found."""
-    shapes = ",".join(sorted({f"{rows}x{cols}" for _, rows, cols, *_ in cases}))
-    table = (given.out or folder) / "tuner.json"
-    subprocess.run([folder / "spiraltorch", "tune", "--device", device, "--kinds", "topk", "--shapes", shapes, "-k",
-                    ",".join(map(str, sorted({case[3] for case in cases}))), "--dtypes", ",".join(sorted({case[0] for case in cases})),
-                    "--budget", str(given.tune), "--out", table, "--install"], check=True)
-
-
-def make_data(dtype, rows, cols, path):
-    generator = numpy.random.default_rng(rows * 31 + cols)
-    with open(path, "wb") as file:
-        left = rows * cols
-        while left > 0:
-            some = min(left, 1 << 24)
-            data = generator.standard_normal(some, dtype=numpy.float32)
-            (data if dtype == "f32" else (data.view(numpy.uint32) >> 16).astype(numpy.uint16)).tofile(file)
-            left -= some
-
-
-def resident(folder, device, program, case, every):
-    """A program's answers to a case, the words of its line, and whether it came to its end."""
-    command = [folder / "tests/gpu" / program, device] + (["--all"] if every else [])
-    words = " ".join(map(str, case))
-    try:
-        done = subprocess.run(command, input=f"{words}\n", stdout=subprocess.PIPE, text=True, check=False, timeout=600 if every else 60)
-    except subprocess.TimeoutExpired:
-        print(f"{words}: HANGS")
-        return [], False
-    return [json.loads(line) for line in done.stdout.splitlines()], done.returncode == 0
-
-
-def show(record):
-    """A line of the table."""
-    one_of_all = ":" in record["impl"]
-    below = any(record[name] is not None and least is not None and record[name] < least for name, least in record["asked"].items())
-    others = "  ".join(f"{name} {ns / record['ns']:.1f}x" for name, ns in record["peers"].items() if record["ns"])
-    print(f"{record['dtype']:>5} {str(record['rows']) + ' x ' + str(record['cols']):>16} {record['k']:>5} {record['ns'] / 1e3:>9.1f} "
-          f"{record['of_copy'] or float('nan'):>8.2f}  "
-          f"{record['impl'].removeprefix('spiraltorch:') if one_of_all else record['kernel']}"
-          f"{'' if record['kind'] in ('topk', 'fft') else '  ' + record['kind']}"
-          f"{'' if record['right'] else '  WRONG'}{'  below what is asked' if below and not one_of_all else ''}"
-          f"{'  slower by: ' + others if others and not one_of_all else ''}")
-
-
-def keep(found, measures, asked, records, out):
-    """Adds a case's records, with what they are measured by, shows them, and writes all."""
-    size, peer_ns, bandwidth = measures
-    for record in found:
-        record["peers"] = peer_ns
-        record["copy_gb_s"] = bandwidth
-        record["of_copy"] = size / record["ns"] / bandwidth if bandwidth and record["ns"] else None
-        record["over_best"] = min(peer_ns.values()) / record["ns"] if peer_ns and record["ns"] else None
-        record["asked"] = {"of_copy": asked[0], "over_best": asked[1]}
-        records.append(record)
-        show(record)
-    if out:
-        (out / "gpu.json").write_text(json.dumps(records, indent=1) + "\n", encoding="utf-8")
-
-
-def time_cases(folder, given, cases, records):
-    """Times the cases, and appends to the records; whether all answers are right."""
-    others = peers.Peers()
-    bandwidth = others.copy_bandwidth()
-    if bandwidth:
-        print(f"copy bandwidth, read and written: {bandwidth:.0f} GB/s")
-    passed = True
-    print(f"\n{'dtype':>5} {'rows x cols':>16} {'k':>5} {'us':>9} {'of copy':>8}  kernel")
-    with tempfile.TemporaryDirectory() as folder_of_data:
-        for dtype, rows, cols, k, share, times in cases:
-            file = pathlib.Path(folder_of_data) / f"{dtype}-{rows}x{cols}"
-            if not file.exists():
-                for other in file.parent.iterdir():
-                    other.unlink()
-                make_data(dtype, rows, cols, file)
-            peer_ns = others.times(dtype, rows, cols, k, file)
-            found, ran = resident(folder, given.device, "resident", ("topk", dtype, rows, cols, k, file), given.all)
-            passed &= ran and all(record["right"] for record in found)
-            keep(found, (file.stat().st_size, peer_ns, bandwidth), (share, times), records, given.out)
-        for kind, rows, cols, k in QUICK_ORDER_CASES if given.quick else ORDER_CASES:
-            file = pathlib.Path(folder_of_data) / "ordered"
-            make_data("f32", rows, cols, file)
-            found, ran = resident(folder, given.device, "resident", (kind, "f32", rows, cols, k, file), given.all)
-            passed &= ran and all(record["right"] for record in found)
-            keep(found, (file.stat().st_size, others.order_times(kind, rows, cols, k, file), bandwidth), (None, None), records, given.out)
-    for rows, cols, share in QUICK_TRANSFORMS if given.quick else TRANSFORMS:
-        found, ran = resident(folder, given.device, "resident_fft", (rows, cols), given.all)
-        passed &= ran and all(record["right"] for record in found)
-        keep(found, (16 * rows * cols, others.fft_times(rows, cols), bandwidth), (share, None), records, given.out)
-    return passed
+    return check_selections(given, part, [sanitizer, "--tool", part, "--error-exitcode", "9"])
 
 
 def main():
-    begun = time.monotonic()
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--device", default="wgpu:0")
-    parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/gpu")
-    parser.add_argument("--out", type=pathlib.Path, default=None)
-    parser.add_argument("--seconds", type=int, default=540, help="for everything; random configurations get what is left")
-    parser.add_argument("--quick", action="store_true", help="small cases and few configurations: to try the script itself")
-    parser.add_argument("--all", action="store_true", help="time every candidate, not the plan alone")
-    parser.add_argument("--tune", type=int, default=0, metavar="SECONDS", help="measure candidates first, and choose by what was found")
-    parser.add_argument("--sanitize", type=int, default=0, metavar="SECONDS", help="random configurations under compute-sanitizer")
-    parser.add_argument("--no-tensors", action="store_true", help="check selections and transforms only")
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, allow_abbrev=False)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)}; the default is all but the two sanitizers, "
+                        "which need CUDA")
+    parser.add_argument("--device", default="wgpu:0", help="an id of 'spiraltorch devices' (default: %(default)s)")
+    parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build/gpu", help="the build directory (default: build/gpu)")
+    parser.add_argument("--prebuilt", action="store_true", help="the build directory already has the programs, as from another machine")
+    parser.add_argument("--seconds", type=int, default=120, help="for each part with random selections (default: %(default)s)")
+    parser.add_argument("--seed", type=int, default=random.randrange(10**9), help="of the first job (default: a random one)")
+    parser.add_argument("--jobs", type=int, default=min(os.cpu_count() or 1, 16), help="processes at a time (default: %(default)s)")
+    parser.add_argument("--quick", action="store_true", help="few cases, also on a software driver: to try the script itself")
     given = parser.parse_args()
+    if unknown := set(given.parts) - set(PARTS):
+        parser.error(f"no part is named {unknown.pop()}; choose from {', '.join(PARTS)}")
+    given.parts = given.parts or [part for part in PARTS if not part.endswith("check")]
+    given.build = given.build.resolve()
+
     sys.stdout.reconfigure(line_buffering=True)  # what was found stays, however the run ends
     known_environment.apply(device=given.device)
-    folder = given.build.resolve()
-    if given.out:
-        given.out.mkdir(parents=True, exist_ok=True)
     if given.device.startswith(("wgpu", "mps")):
         find_wgpu()
-    build(folder)
-    find_device(folder, given.device, given.quick)
-    cases = QUICK if given.quick else CASES
-    most = {"hip": 0.7, "mps": 0.6}.get(given.device.partition(":")[0], 1)  # less of the bandwidth is asked of these
-    cases = [(*case[:4], case[4] and min(case[4], most), case[5]) for case in cases]
-    os.environ["SPIRALTORCH_HOME"] = str(folder / "state")  # what is installed on this machine plays no part
-    if given.tune:
-        tune(folder, given.device, cases, given)
-    passed = keeps_promises(folder, given.device)
-    passed &= time_cases(folder, given, cases, [])
-    if given.tune:
-        subprocess.run([folder / "spiraltorch", "bench", "--regret", "--device", given.device, "--kinds", "topk", "--points", "40"],
-                       check=False)
-    if given.sanitize:
-        passed &= sanitize(folder, given.device, given.sanitize)
-    left = int(given.seconds - (time.monotonic() - begun))
-    if left > 0:
-        passed &= check(folder, given.device, 20 if given.quick else 20000, left)
-    else:
-        print("no time was left for random configurations")
-    if not given.no_tensors:
-        passed &= tensors.check(folder, given.device, given.quick)
-    print("all answers right" if passed else "NOT all answers right")
-    return 0 if passed else 1
+    if not given.prebuilt:
+        build(given)
+    with tempfile.TemporaryDirectory() as home:  # the user's rules and tables play no part
+        os.environ.update(SPIRALTORCH_HOME=home, ST_TEST_DEVICE=given.device, ST_BUILD=str(given.build))
+        find_device(given)
+        failed = [part for part in given.parts if not run_part(part, given)]
+    print(f"FAILED: {', '.join(failed)}" if failed else "All parts passed.")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":
