@@ -76,8 +76,11 @@ def run(command: str, timeout: float) -> str:
     return text
 
 
-def describe_run(command: str) -> str:
-    return f"Measured with `{command}` on {describe_processor()}, SpiralTorch {project_version()}, {datetime.date.today()}."
+def with_caption(command: str, output: str) -> str:
+    """Add the command and this machine, unless the output describes a stored run and so has its own caption."""
+    if "\nMeasured with `" in output:
+        return output
+    return f"{output}\n\nMeasured with `{command}` on {describe_processor()}, SpiralTorch {project_version()}, {datetime.date.today()}."
 
 
 def replace_file(path: Path, text: str) -> None:
@@ -90,7 +93,7 @@ def write_blocks(page: Path, outputs: dict[str, str]) -> None:
     """Replace the blocks whose commands are in `outputs`. The page is read again, so edits during a long run are kept."""
     def rewrite(block: re.Match[str]) -> str:
         command = block["command"]
-        return f"{START} {command} -->\n\n{outputs[command]}\n\n{describe_run(command)}\n\n{END}" if command in outputs else block[0]
+        return f"{START} {command} -->\n\n{with_caption(command, outputs[command])}\n\n{END}" if command in outputs else block[0]
 
     if outputs:
         replace_file(page, BLOCK.sub(rewrite, page.read_text(encoding="utf-8")))

@@ -58,7 +58,7 @@ void st_check_add(st_check_list *list, const char *name, st_dtype dtype, st_chec
 
 /* These append the cases for a target, whose context they do not use. Builds may lack those for filters, FFTs or tensors. */
 void st_check_add_selections(const st_check_target *target, st_check_list *list);
-void st_check_add_selection_timings(const st_check_target *target, st_check_list *list);
+void st_check_add_selection_timings(st_check_list *list);
 void st_check_add_statistics(const st_check_target *target, st_check_list *list);
 void st_check_add_filters(const st_check_target *target, st_check_list *list);
 void st_check_add_tensors(const st_check_target *target, st_check_list *list);

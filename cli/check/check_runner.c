@@ -316,7 +316,7 @@ static st_status check_device(worker *w) {
 #ifndef ST_WITHOUT_FFT
     st_check_add_transforms(&w->target, &w->comparisons);
 #endif
-    st_check_add_selection_timings(&w->target, &w->timings);
+    st_check_add_selection_timings(&w->timings);
     w->is_counting = 1;
     const st_status status = run_lists(w);
     w->is_counting = 0;

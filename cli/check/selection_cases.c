@@ -461,35 +461,6 @@ static st_status time_selection(const st_check_target *target, const st_check_ca
     return status;
 }
 
-/* The shapes of docs/benchmarks/gpu-simulated.md, so that a report from hardware confirms or refutes that page. */
-static const selection simulated[] = {
-    {.name = "time/top-1024-of-320x65536", .kind = ST_TOPK, .rows = 320, .cols = 65536, .k = 1024},
-    {.name = "time/top-1024-of-8x65536", .kind = ST_TOPK, .rows = 8, .cols = 65536, .k = 1024},
-    {.name = "time/mid-1024-of-8x65536", .kind = ST_MIDK, .rows = 8, .cols = 65536, .k = 1024},
-    {.name = "time/top-50-of-1x131072", .kind = ST_TOPK, .rows = 1, .cols = 131072, .k = 50},
-    {.name = "time/top-50-of-8x131072", .kind = ST_TOPK, .rows = 8, .cols = 131072, .k = 50},
-    {.name = "time/top-2048-of-80x32768", .kind = ST_TOPK, .rows = 80, .cols = 32768, .k = 2048},
-    {.name = "time/top-2048-of-80x32768-unsorted", .kind = ST_TOPK, .order = ST_UNSORTED, .rows = 80, .cols = 32768, .k = 2048},
-    {.name = "time/top-100-of-320x16384", .kind = ST_TOPK, .rows = 320, .cols = 16384, .k = 100},
-    {.name = "time/top-8-of-4080x64", .kind = ST_TOPK, .rows = 4080, .cols = 64, .k = 8},
-    {.name = "time/top-8-of-4080x256", .kind = ST_TOPK, .rows = 4080, .cols = 256, .k = 8},
-    {.name = "time/mid-1-of-1280x1024", .kind = ST_MIDK, .rows = 1280, .cols = 1024, .k = 1},
-    {.name = "time/top-50-of-80x131072", .kind = ST_TOPK, .rows = 80, .cols = 131072, .k = 50}, /* also in bfloat16 */
-};
-
-static st_status time_simulated(const st_check_target *target, const st_check_case *self, st_check_result *result) {
-    const selection *s = self->parameters;
-    st_rank_request request;
-    st_rank_request_init(&request, s->kind, s->rows, s->cols, s->k);
-    request.dtype = self->dtype;
-    request.order = s->order;
-    return time_request(target, &request, result);
-}
-
-void st_check_add_selection_timings(const st_check_target *target, st_check_list *list) {
-    enum { SIMULATED = sizeof simulated / sizeof simulated[0] };
+void st_check_add_selection_timings(st_check_list *list) {
     for (size_t i = 0; i < sizeof timings / sizeof timings[0]; i++) st_check_add(list, timings[i].name, 0, time_selection, &timings[i]);
-    if (target->is_cpu || target->is_quick) return;
-    for (int i = 0; i < SIMULATED; i++) st_check_add(list, simulated[i].name, ST_F32, time_simulated, &simulated[i]);
-    st_check_add(list, simulated[SIMULATED - 1].name, ST_BF16, time_simulated, &simulated[SIMULATED - 1]);
 }

@@ -40,6 +40,12 @@ def test_a_failed_block_is_kept_and_the_others_run(tmp_path, command, reason):
     assert page.read_text().startswith(block(command) + "<!-- output of: echo new -->\n\nnew\n")
 
 
+def test_the_output_of_a_stored_run_keeps_its_own_caption():
+    stored = "Table.\n\nMeasured with `run.py` on another machine."
+    assert update_pages.with_caption("summary.py", stored) == stored
+    assert update_pages.with_caption("run.py", "Table.").startswith("Table.\n\nMeasured with `run.py` on ")
+
+
 def test_a_command_that_hangs_is_stopped():
     with pytest.raises(RuntimeError, match="raise --timeout"):
         update_pages.run("echo half; sleep 600", timeout=0.05)

@@ -210,6 +210,7 @@ FORWARDED(cudaEventRecord, (void *event, void *stream), cuEventRecord, event, st
 FORWARDED(cudaEventRecordWithFlags, (void *event, void *stream), cuEventRecord, event, stream)
 FORWARDED(cudaEventQuery, (void *event), cuEventQuery, event)
 FORWARDED(cudaEventSynchronize, (void *event), cuEventSynchronize, event)
+SUCCEEDS(cudaEventElapsedTime, (float *milliseconds), *milliseconds = 1) /* PyTorch's kernels do not run, so no time would be true */
 FORWARDED(cudaThreadExchangeStreamCaptureMode, (int *mode), cuThreadExchangeStreamCaptureMode, mode)
 FORWARDED(cudaStreamIsCapturing, (void *stream, int *status), cuStreamIsCapturing, stream, status)
 FORWARDED(cudaStreamBeginCapture, (void *stream, int mode), cuStreamBeginCapture_v2, stream, mode)
