@@ -36,10 +36,11 @@ def flashinfer(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Set
         values, indices = module.top_k(x, k, sorted=True, deterministic=deterministic)
         return values, indices
 
-    for algorithm in ("auto", "filtered", "multi_cta", "cub"):
+    for algorithm in ("auto", "filtered", "multi_cta"):
         yield Setting(algorithm, functools.partial(call, algorithm=algorithm, deterministic=False), is_deterministic=False)
-        if algorithm != "cub":
-            yield Setting(f"{algorithm} deterministic", functools.partial(call, algorithm=algorithm, deterministic=True))
+        yield Setting(f"{algorithm} deterministic", functools.partial(call, algorithm=algorithm, deterministic=True))
+    if not workload.is_sorted:  # it uses CUB's batched top-k only for unsorted results
+        yield Setting("cub", functools.partial(call, algorithm="cub", deterministic=False), is_deterministic=False)
 
 
 def _topk_v2(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Setting]:
@@ -64,12 +65,12 @@ def _topk_v2(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Setti
 
 def sglang(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Setting]:
     """It has a kernel for sparse attention, one for routing, and a copy of DeepSelect."""
-    k = workload.k
+    k, is_sorted_bfloat16 = workload.k, workload.is_sorted and workload.dtype == "bfloat16"
     if not workload.is_sorted:
         yield from _topk_v2(workload, lengths)
     if 0 < k <= 32 and workload.cols <= 1024:
         yield Setting("gate_topk", functools.partial(importlib.import_module("sglang.kernels.ops.moe.gate_topk").gate_topk, k=k))
-    if 0 < k <= 4096 and k % 8 == 0 and workload.cols % 64 == 0 and workload.cols < 1 << 23:
+    if 0 < k <= 4096 and k % 8 == 0 and workload.cols % 64 == 0 and workload.cols < 1 << 23 and not is_sorted_bfloat16:
         topk = importlib.import_module("sglang.kernels.ops.attention.deep_select").topk
         options = {"sorted": True, "return_value": True} if workload.is_sorted else {"end": lengths}
         yield Setting("DeepSelect", lambda x: topk(x, k, **options), is_deterministic=False)
