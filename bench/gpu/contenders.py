@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The libraries that are timed. To add one, write a function that yields its settings for a workload, and list it in LIBRARIES."""
+"""The libraries that are timed. To add one, write a function that yields its settings for a workload, and list it in OPTIONAL."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import functools
 import importlib
 import importlib.util
 import math
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from typing import NamedTuple
 
 import torch
@@ -74,9 +74,10 @@ class Library(NamedTuple):
         return str(importlib.import_module(self.module).__version__)
 
 
-LIBRARIES = [Library(OURS, "spiraltorch", ours), Library(PYTORCH, "torch", _pytorch), Library(READ, "triton", _pure_read),
-             Library("FlashInfer", "flashinfer", peers.flashinfer), Library("SGLang", "sglang", peers.sglang)]
+REQUIRED = [Library(OURS, "spiraltorch", ours), Library(PYTORCH, "torch", _pytorch)]
+OPTIONAL = [Library(READ, "triton", _pure_read), Library("FlashInfer", "flashinfer", peers.flashinfer),
+            Library("SGLang", "sglang", peers.sglang)]
 
 
-def installed_libraries() -> list[Library]:
-    return [library for library in LIBRARIES if importlib.util.find_spec(library.module)]
+def installed_libraries(without: Collection[str]) -> list[Library]:
+    return REQUIRED + [library for library in OPTIONAL if library.name not in without and importlib.util.find_spec(library.module)]

@@ -27,20 +27,25 @@ def flashinfer(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Set
     ends = _full_lengths(workload) if lengths is None else lengths
     offsets = torch.zeros_like(ends)
 
-    def call(x: torch.Tensor, algorithm: str, deterministic: bool) -> Answer:
-        os.environ.pop("FLASHINFER_TOPK_ALGO", None)
-        if algorithm != "auto":
-            os.environ["FLASHINFER_TOPK_ALGO"] = algorithm
-        if not workload.is_sorted:
-            return None, module.top_k_ragged_transform(x, offsets, ends, k, deterministic=deterministic)
-        values, indices = module.top_k(x, k, sorted=True, deterministic=deterministic)
-        return values, indices
+    def setting(algorithm: str, **options: int) -> Setting:
+        def call(x: torch.Tensor) -> Answer:
+            os.environ.pop("FLASHINFER_TOPK_ALGO", None)
+            if algorithm != "auto":
+                os.environ["FLASHINFER_TOPK_ALGO"] = algorithm
+            if not workload.is_sorted:
+                return None, module.top_k_ragged_transform(x, offsets, ends, k, **options)
+            values, indices = module.top_k(x, k, sorted=True, **options)
+            return values, indices
+
+        return Setting(" ".join([algorithm, *options]), call, is_deterministic=bool(options))
 
     for algorithm in ("auto", "filtered", "multi_cta"):
-        yield Setting(algorithm, functools.partial(call, algorithm=algorithm, deterministic=False), is_deterministic=False)
-        yield Setting(f"{algorithm} deterministic", functools.partial(call, algorithm=algorithm, deterministic=True))
-    if not workload.is_sorted:  # it uses CUB's batched top-k only for unsorted results
-        yield Setting("cub", functools.partial(call, algorithm="cub", deterministic=False), is_deterministic=False)
+        yield from (setting(algorithm), setting(algorithm, deterministic=True))
+    yield setting("filtered", tie_break=1)  # ties go to the lowest index, as in SpiralTorch
+    if not workload.is_sorted:  # it uses these kernels only for unsorted results
+        yield from (setting("cub"), setting("cub", tie_break=1))
+        if k == 512 and workload.dtype == "float32":
+            yield setting("sampled")
 
 
 def _topk_v2(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Setting]:
@@ -53,14 +58,13 @@ def _topk_v2(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Setti
         module.topk_transform_paged_v2(x, ends, None, out, 1, plan, deterministic=deterministic)
         return None, out
 
-    def ragged(x: torch.Tensor) -> Answer:
-        module.topk_transform_ragged_v2(x, ends, out_offsets=offsets, out_indices=out)
+    def ragged(x: torch.Tensor, deterministic: bool) -> Answer:
+        module.topk_transform_ragged_v2(x, ends, out_offsets=offsets, out_indices=out, deterministic=deterministic)
         return None, out
 
-    yield Setting("topk_v2 ragged", ragged, is_deterministic=False)
-    if workload.dtype == "float32":
-        yield Setting("topk_v2 paged", functools.partial(paged, deterministic=False), is_deterministic=False)
-        yield Setting("topk_v2 paged deterministic", functools.partial(paged, deterministic=True))
+    for call in (ragged, paged) if workload.dtype == "float32" else (ragged,):
+        yield Setting(f"topk_v2 {call.__name__}", functools.partial(call, deterministic=False), is_deterministic=False)
+        yield Setting(f"topk_v2 {call.__name__} deterministic", functools.partial(call, deterministic=True))
 
 
 def sglang(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Setting]:
@@ -72,5 +76,5 @@ def sglang(workload: Workload, lengths: torch.Tensor | None) -> Iterator[Setting
         yield Setting("gate_topk", functools.partial(importlib.import_module("sglang.kernels.ops.moe.gate_topk").gate_topk, k=k))
     if 0 < k <= 4096 and k % 8 == 0 and workload.cols % 64 == 0 and workload.cols < 1 << 23 and not is_sorted_bfloat16:
         topk = importlib.import_module("sglang.kernels.ops.attention.deep_select").topk
-        options = {"sorted": True, "return_value": True} if workload.is_sorted else {"end": lengths}
+        options = {"sorted": True, "return_value": True} if workload.is_sorted else {"end": lengths, "idx_oob_fill_value": -1}
         yield Setting("DeepSelect", lambda x: topk(x, k, **options), is_deterministic=False)

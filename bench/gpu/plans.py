@@ -7,7 +7,6 @@ The planner's rates are fitted to these times. The exit status is 1 if two plans
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import functools
 import os
@@ -91,18 +90,18 @@ def list_trials(cases: list[Workload]) -> list[tuple[str, Workload]]:
 def run_once(trial: tuple[str, Workload]) -> None:
     rule, case = trial
     use_rule(rule)
-    with contextlib.suppress(torch.OutOfMemoryError):
-        select(case, make_inputs(case, 1, "cuda")[0])
-    torch.cuda.synchronize()
+    select(case, make_inputs(case, 1, "cuda")[0])
 
 
 def main() -> int:
     parser = preparation.make_parser(__doc__)
-    parser.add_argument("--random", type=int, default=60, metavar="N", help="random shapes beside those cases (default: %(default)s)")
+    parser.add_argument("--random", type=int, metavar="N", help="random shapes beside those cases (default: 60, or 0 with --only)")
     parser.add_argument("--seed", type=int, default=1, help="of the random shapes (default: %(default)s)")
     listed = [dataclasses.replace(case, data="normal") for case in workloads.ALL
               if case.layout == "dense" and case.use != workloads.OTHER_DATA and case.rows * case.cols <= MAX_ELEMENTS]
     options, names = preparation.read_options(parser, (case.name for case in listed))
+    if options.random is None:
+        options.random = 0 if options.only else 60
     description = preparation.start_gpu(options)
     trials = list_trials([*map(Workload.from_name, names), *random_workloads(options.random, options.seed)])
     preparation.compile_in_parallel(run_once, trials)
@@ -124,6 +123,8 @@ def main() -> int:
             times.setdefault(case, []).append(kernel_us)
             write_row("midk" if case.is_median else "topk", case.dtype, int(case.is_sorted), case.rows, case.cols, max(case.k, 1),
                       int(not rule), *(plan.choice[field] for field in FIELDS), kernel_us)
+            del graph
+            torch.cuda.empty_cache()  # each graph has a memory pool of its own
 
     regrets = [found[0] / min(found) for found in times.values()]
     print(f"In {len(regrets)} cases, the default plan takes {number(statistics.geometric_mean(regrets))} times as long as the best one "

@@ -5,7 +5,9 @@ from __future__ import annotations
 
 import argparse
 import concurrent.futures
+import contextlib
 import datetime
+import functools
 import multiprocessing
 import os
 import re
@@ -67,10 +69,17 @@ def start_gpu(options: argparse.Namespace) -> dict[str, str]:
             "SpiralTorch": st.__version__, "PyTorch": torch.__version__}
 
 
+def _warm_up(run_once: Callable[[Job], None], job: Job) -> None:
+    with contextlib.suppress(Exception):  # the measurement meets the same error, and reports it
+        run_once(job)
+        torch.cuda.synchronize()
+        torch.cuda.empty_cache()
+
+
 def compile_in_parallel(run_once: Callable[[Job], None], jobs: Sequence[Job]) -> None:
     """Run the jobs in other processes, which fills the kernel cache on disk. A kernel takes about two seconds to compile."""
     processes = min(len(os.sched_getaffinity(0)), torch.cuda.mem_get_info()[0] // MEMORY_OF_A_PROCESS, len(jobs))
     if processes > 1:
         progress(f"Compiling kernels in {processes} processes")
         with concurrent.futures.ProcessPoolExecutor(processes, multiprocessing.get_context("spawn")) as pool:
-            list(pool.map(run_once, jobs))
+            list(pool.map(functools.partial(_warm_up, run_once), jobs))

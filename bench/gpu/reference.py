@@ -40,7 +40,7 @@ class Reference:
 
     def _with_fillers(self, indices: torch.Tensor) -> torch.Tensor:
         """Libraries fill up a row that is shorter than k with -1, or with masked columns. Both become -1."""
-        return indices.long().masked_fill((indices < 0) | (indices >= self.lengths), -1)
+        return indices.long().masked_fill(indices >= self.lengths, -1)
 
     def _values_at(self, indices: torch.Tensor) -> torch.Tensor:
         return self.x.gather(1, indices.clamp(min=0)).masked_fill(indices < 0, -math.inf)
@@ -49,7 +49,7 @@ class Reference:
         """Return EXACT for a stable sort's answer, TIES if only the choice or order of equal elements differs, and otherwise WRONG."""
         if self.workload.is_median:
             return EXACT if values is not None and torch.equal(values.flatten(), self.values) else WRONG
-        if indices is None or indices.shape != self.indices.shape:
+        if indices is None or indices.shape != self.indices.shape or ((indices < -1) | (indices >= self.workload.cols)).any():
             return WRONG
 
         indices = self._with_fillers(indices)

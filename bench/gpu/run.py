@@ -3,7 +3,7 @@
 """Times top-k and medians on a CUDA or ROCm GPU, beside PyTorch, a pure read of the input, and the other peers that are installed.
 
 It needs only the installed package and PyTorch. Every answer is compared with a stable sort, and the exit status is 1 if one of
-SpiralTorch's differs. At the end it prints the tables of docs/benchmarks/gpu.md, which summary.py can make again from the file.
+SpiralTorch's differs. At the end it prints tables in Markdown, which summary.py can make again from the file.
 
 examples:
   python3 bench/gpu/run.py selection.csv
@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import contextlib
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
@@ -33,11 +33,19 @@ COLUMNS = ["workload", "library", "setting", "deterministic", "check", "kernel_u
 
 
 def run_once(workload: Workload) -> None:
-    with contextlib.suppress(torch.OutOfMemoryError):  # the measurement reports it
-        for setting in contenders.ours(workload, make_lengths(workload, "cuda")):
-            setting.call(make_inputs(workload, 1, "cuda")[0])
-    torch.cuda.synchronize()
-    torch.cuda.empty_cache()
+    for setting in contenders.ours(workload, make_lengths(workload, "cuda")):
+        setting.call(make_inputs(workload, 1, "cuda")[0])
+
+
+@contextlib.contextmanager
+def leaving_out_failures(library: str, setting: str) -> Iterator[None]:
+    """Each peer has its own errors for a request that it does not take. SpiralTorch must take all."""
+    try:
+        yield
+    except Exception as error:
+        if library == OURS:
+            raise
+        progress(f"  {library}, {setting}: left out: {' '.join(str(error).split())[:200]}")
 
 
 def measure(workload: Workload, libraries: Sequence[contenders.Library], clock: Clock, write_row: Callable[..., None]) -> bool:
@@ -46,17 +54,13 @@ def measure(workload: Workload, libraries: Sequence[contenders.Library], clock: 
     reference = Reference(workload, inputs[0], lengths)
     rows, graphs = [], []
     for library in libraries:
-        for setting in library.settings(workload, lengths):
-            try:
-                graph = Captured(setting.call, inputs)
-            except Exception as error:  # each peer has its own errors for a request that it does not take
-                if library.name == OURS:
-                    raise
-                progress(f"  {library.name}, {setting.name}: left out: {' '.join(str(error).split())[:200]}")
-                continue
-            check = "" if library.name == READ else reference.check(*graph.answer())
-            rows.append((workload.name, library.name, setting.name, int(setting.is_deterministic), check))
-            graphs.append(graph)
+        with leaving_out_failures(library.name, "all further settings"):
+            for setting in library.settings(workload, lengths):
+                with leaving_out_failures(library.name, setting.name):
+                    graph = Captured(setting.call, inputs)
+                    check = "" if library.name == READ else reference.check(*graph.answer())
+                    rows.append((workload.name, library.name, setting.name, int(setting.is_deterministic), check))
+                    graphs.append(graph)
 
     for row, kernel_us, eager_us in zip(rows, clock.kernel_us(graphs), clock.eager_us(graphs), strict=True):
         write_row(*row, kernel_us, eager_us)
@@ -64,9 +68,12 @@ def measure(workload: Workload, libraries: Sequence[contenders.Library], clock: 
 
 
 def main() -> int:
-    options, names = preparation.read_options(preparation.make_parser(__doc__), (workload.name for workload in workloads.ALL))
+    parser = preparation.make_parser(__doc__)
+    parser.add_argument("--without", action="append", default=[], choices=[library.name for library in contenders.OPTIONAL],
+                        help="leave out a library that is installed, as one that crashes or hangs")
+    options, names = preparation.read_options(parser, (workload.name for workload in workloads.ALL))
     chosen = [Workload.from_name(name) for name in names]
-    description, libraries = preparation.start_gpu(options), contenders.installed_libraries()
+    description, libraries = preparation.start_gpu(options), contenders.installed_libraries(options.without)
     description |= {library.name: library.version() for library in libraries if library.name != READ}
     preparation.compile_in_parallel(run_once, chosen)
     clock, wrong = Clock(), []

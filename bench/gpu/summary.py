@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Prints the tables of docs/benchmarks/gpu.md from a file that run.py wrote, and draws their chart. It needs no GPU."""
+"""Prints Markdown tables from a file that run.py wrote, and draws their chart. It needs no GPU."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1]))
 
-from report import Cell, geometric_mean, number, print_table
+from report import Cell, geometric_mean, number, print_table, progress
 
 from gpu import workloads
 from gpu.result_files import EXACT, OURS, PYTORCH, READ, WRONG, read_results
@@ -33,6 +33,10 @@ class Timing(NamedTuple):
     kernel_us: float
     eager_us: float
 
+    @property
+    def is_usual(self) -> bool:
+        return self.library == PYTORCH and self.setting in ("topk", "median")
+
 
 class Result(NamedTuple):
     """The timings of one workload. Its speedups are another library's time divided by SpiralTorch's."""
@@ -45,7 +49,7 @@ class Result(NamedTuple):
     @property
     def usual(self) -> Timing:
         """torch.topk or torch.median."""
-        return next(peer for peer in self.peers if peer.library == PYTORCH and peer.setting in ("topk", "median"))
+        return next(peer for peer in self.peers if peer.is_usual)
 
     @property
     def over_usual(self) -> float:
@@ -63,6 +67,8 @@ class Result(NamedTuple):
 def read_run(path: Path) -> tuple[dict[str, str], list[Result], list[str]]:
     """Return a run's description, its results, and the peers' settings that gave a wrong answer somewhere."""
     description, rows = read_results(path)
+    if "gpu" not in description or any("library" not in row for row in rows):
+        sys.exit(f"{path} is not a file of bench/gpu/run.py")
     timings: dict[str, list[Timing]] = {}
     wrong = set()
     for row in rows:
@@ -77,6 +83,9 @@ def read_run(path: Path) -> tuple[dict[str, str], list[Result], list[str]]:
     results = []
     for name, found in timings.items():
         found.sort(key=lambda timing: timing.kernel_us)
+        if not any(timing.is_usual for timing in found):
+            progress(f"{name} is left out, because PyTorch has no time for it")
+            continue
         results.append(Result(Workload.from_name(name), next(timing for timing in found if timing.library == OURS),
                               [timing for timing in found if timing.library not in (OURS, READ)],
                               next((timing.kernel_us for timing in found if timing.library == READ), None)))
@@ -179,6 +188,8 @@ def main() -> None:
     options = parser.parse_args()
     if not options.results.is_file():
         parser.error(f"{options.results} is not a file; bench/gpu/run.py writes one")
+    if options.chart and not options.chart.parent.is_dir():
+        parser.error(f"--chart: {options.chart.parent} is not a directory")
     print_page(options.results)
     if options.chart:
         draw(options.results, options.chart)

@@ -49,6 +49,8 @@ def test_sorted_answers(values, indices, verdict):
     ([1, 0, -1], 2, "exact"),
     ([1, 0, 5], 2, "exact"),
     ([1, -1, -1], 2, "WRONG"),
+    ([1, 0, -7], 2, "WRONG"),
+    ([1, 0, 6], 2, "WRONG"),
 ])
 def test_unsorted_answers(indices, length, verdict):
     assert check("decoding", None, indices, length) == verdict
@@ -105,3 +107,18 @@ def test_a_run_with_an_inexact_answer_of_ours_has_no_summary(tmp_path, our_check
     write_run(tmp_path / "run.csv", our_check)
     with pytest.raises(SystemExit, match="SpiralTorch's answer to sampling/"):
         summary.print_page(tmp_path / "run.csv")
+
+
+def test_a_workload_without_pytorch_is_left_out(tmp_path, capsys):
+    write_run(path := tmp_path / "run.csv")
+    path.write_text(path.read_text(encoding="utf-8").replace("PyTorch,topk,1,ties,20.00", "PyTorch,topk,1,WRONG,20.00"), encoding="utf-8")
+    summary.print_page(path)
+    page, notes = capsys.readouterr()
+    assert "On 1 top-k workloads" in page and "is left out, because PyTorch has no time" in notes
+
+
+def test_the_file_of_another_script_is_named(tmp_path):
+    with result_files.open_results(tmp_path / "plans.csv", {"gpu": "X"}, ["kind"]) as write_row:
+        write_row("topk")
+    with pytest.raises(SystemExit, match="plans.csv is not a file of bench/gpu/run.py"):
+        summary.print_page(tmp_path / "plans.csv")

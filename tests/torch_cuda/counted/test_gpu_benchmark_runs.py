@@ -31,7 +31,7 @@ def test_a_pattern_that_matches_nothing_is_an_error(torch, tmp_path):
 
 @pytest.mark.long
 def test_the_rules_force_different_plans(torch, tmp_path):
-    _, rows = run("plans.py", tmp_path, "--only", "routing/4096x256/", "--random", "0")
+    _, rows = run("plans.py", tmp_path, "--only", "routing/4096x256/")
     assert [row["default"] for row in rows] == ["1"] + ["0"] * (len(rows) - 1)
     assert {"1", "2"} <= {row["mk"] for row in rows}
 
@@ -39,7 +39,14 @@ def test_the_rules_force_different_plans(torch, tmp_path):
 @pytest.mark.long
 def test_the_flag_is_timed_below_its_thresholds(torch, tmp_path):
     done, rows = run("flag.py", tmp_path, "--only", "topk/float32/1x1024/")
-    assert done.returncode == 0 and [row["k"] for row in rows] == ["1", "50"]
+    assert done.returncode == 1 and [(row["k"], row["check"]) for row in rows] == [("1", "WRONG"), ("50", "WRONG")]
+
+
+@pytest.mark.long
+def test_calls_that_the_flag_passes_on_are_marked(set_verdict, tmp_path):
+    set_verdict("failed")
+    done, rows = run("flag.py", tmp_path, "--only", "topk/float32/1x1024/k1/")
+    assert done.returncode == 1 and [row["check"] for row in rows] == ["passed on"]
 
 
 @pytest.mark.long
