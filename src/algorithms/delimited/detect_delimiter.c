@@ -14,6 +14,7 @@ typedef struct split_result {
     int is_loose;       /* no line has more fields than line 1, and most lines have at least two */
     int is_common;      /* most lines contain the delimiter */
     int is_present;     /* at least one line contains the delimiter */
+    int is_ruled_out;   /* many quoted fields do not end at the delimiter, as those of "a";"b" do not at a comma */
     int64_t numbers, cells;
     int64_t numbers_with_comma, texts_with_comma;
     int has_quoted_comma; /* at least one quoted field contains a comma */
@@ -105,9 +106,9 @@ OWN_FRAME split_result try_split(st_dialect *dialect, const st_plain_text *text,
     int several = 0;
     st_first_lines_split(dialect, delimiter, ST_QUOTES_CSV, text, &lines);
     const int has_bad_quote = lines.stopped == ST_PLAIN_OPEN_QUOTE || lines.stopped == ST_PLAIN_TEXT_AFTER_QUOTE;
-    const int is_ruled_out = has_bad_quote && !are_bad_quotes_few(dialect, *text);
+    found.is_ruled_out = has_bad_quote && !are_bad_quotes_few(dialect, *text);
     /* Reading stopped at a damaged line. Read again in a mode that tolerates stray quotes, so that the later lines count too. */
-    if (has_bad_quote && !is_ruled_out) st_first_lines_split(dialect, delimiter, ST_QUOTES_LINE, text, &lines);
+    if (has_bad_quote && !found.is_ruled_out) st_first_lines_split(dialect, delimiter, ST_QUOTES_LINE, text, &lines);
     for (int i = 0; i < lines.count; i++) {
         const int64_t count = st_first_lines_width(dialect, &lines, i);
         if (i == 0) found.fields = count;
@@ -119,7 +120,7 @@ OWN_FRAME split_result try_split(st_dialect *dialect, const st_plain_text *text,
     }
     found.is_present = several > 0;
     found.is_common = 2 * several > lines.count;
-    if (is_ruled_out) return found;
+    if (found.is_ruled_out) return found;
     found.is_nearly_even = found.is_common && is_nearly_even(dialect, &lines);
     found.is_even = !has_bad_quote && found.fields > 1 && (is_even || (is_short && lines.count > 1));
     found.is_loose = found.fields > 1 && is_loose && found.is_common;
@@ -207,6 +208,19 @@ static void note_unsplit(st_dialect *dialect, char mark) {
     st_dialect_note(dialect, "\"%c\" was taken as part of the values; options.delimiter %c splits lines at it", mark, mark);
 }
 
+/*
+ * Returns the delimiter of lines that no candidate splits evenly, such as a table together with its preamble. That is the comma, unless the
+ * quotes rule it out, and fit another delimiter.
+ */
+static char last_resort(st_dialect *dialect, const st_plain_text *text) {
+    if (memchr(text->text + text->next, '"', text->length - text->next) == NULL || !try_split(dialect, text, ',').is_ruled_out) return ',';
+    for (const char *other = ";|\t"; *other != '\0'; other++) {
+        const split_result found = try_split(dialect, text, *other);
+        if (found.is_present && !found.is_ruled_out) return *other;
+    }
+    return ',';
+}
+
 static char choose(const st_delimited_options *options, const st_plain_text *text, st_dialect *dialect) {
     static const char candidates[] = {',', ';', '|'};
     const int is_list = options->column == NULL;
@@ -261,7 +275,7 @@ static char choose(const st_delimited_options *options, const st_plain_text *tex
     if (comma_in_numbers && !is_list && !is_split && st_is_column_of_numbers(options, dialect, text)) return 0;
     if (chosen != 0) return chosen;
     if (loosely != 0) return loosely;
-    return comma_in_numbers && is_list ? 0 : ',';
+    return comma_in_numbers && is_list ? 0 : last_resort(dialect, text);
 }
 
 /* ---- Files with irregular lines ---- */
