@@ -438,7 +438,7 @@ static int next_text(st_input *input, st_input_block *block) {
         if (has_guessed_minutes(input) && input->units.bare > 0) {
             return fail_m_suffix(input);
         }
-        int code = st_last_totals_watch(input, &text);
+        int code = st_possible_totals_watch(input, &text);
         if (code == ST_CLI_OK && text.count == 0) {
             code = st_input_files_next(input, &is_open);
         }

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "io/last_totals.h"
+#include "io/possible_totals.h"
 #include "spiraltorch/delimited.h"
 #include "spiraltorch/spiraltorch.h"
 #include "support/options.h"
@@ -34,7 +34,7 @@ typedef struct st_input_options {
     int32_t allows_partial;  /* Ctrl-C ends text from a pipe early, and the command goes on with what it has read */
     const char *time_column; /* another column that the command needs; NULL: none */
     const char *array_hint;  /* what the command takes, for an input that is no array; NULL: no hint */
-    int32_t refuses_totals;  /* a last record that looks like a total is an error; see last_totals.h */
+    int32_t refuses_totals;  /* a record that may be a total is an error; see possible_totals.h */
     int32_t selects;         /* it is one only if it is selected, so the command checks input.totals.rows once all is read */
     int32_t ranks_groups;    /* --each */
     int32_t quiet;
@@ -62,8 +62,8 @@ typedef struct st_input {
     size_t noted_bytes;           /* how much of the current file's late_note is printed */
     st_input_units units;
     int32_t cells; /* how text is read, and in which unit: as the first file says that has one */
-    char unit[8];
-    st_last_totals totals;
+    char unit[16];
+    st_possible_totals totals;
     st_dtype dtype;
     st_array_info info; /* arrays only */
     st_array_reader *array;

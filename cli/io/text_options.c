@@ -34,7 +34,7 @@ int32_t st_text_setup_options(st_text_setup *text, st_option *options) {
         {"null", 0, ST_OPTION_TEXT, "CELL[,...]", "text: more values to treat as missing, such as -999,unknown", &text->options.null, 0, 0,
          NULL, NULL},
         {"total", 0, ST_OPTION_WORD, "skip|keep",
-         "text: leave out the rows that look like totals, or take them as\ndata; required if the last row looks like one",
+         "text: leave out the rows that look like totals, or take them as\ndata; required if the last or the largest row does",
          &text->keeps_totals, 0, 0, totals, &text->has_total},
         {"decimal", 0, ST_OPTION_WORD, "C", "text: the decimal separator, . or , (default: detected)", &text->decimal, 0, 0, decimals,
          NULL},

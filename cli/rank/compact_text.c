@@ -100,7 +100,7 @@ int st_compact_text(st_rank_job *job, const st_setup *setup, const char *lower_t
     if (status != ST_CLI_OK) return status;
 
     /* The notes come first, because a pipe may never end. But of several files, a later one may be the first that has a unit. */
-    const int has_unit_at_start = st_text_time_unit(&job->input) != NULL;
+    const int has_unit_at_start = st_input_time_unit(&job->input) != NULL;
     note_bounds(job, st_note_detected_notation, lower_text, upper_text);
     note_bounds(job, st_note_detected_unit, lower_text, upper_text);
 
@@ -113,8 +113,8 @@ int st_compact_text(st_rank_job *job, const st_setup *setup, const char *lower_t
     }
     st_entries_free(&list);
     for (int32_t i = 0; i < job->input.totals.count && status == ST_CLI_OK; i++) {
-        const st_last_total *total = &job->input.totals.rows[i];
-        if (is_within(&lower, &upper, total->value, total->rest)) status = st_last_total_refuse(&job->input, total);
+        const st_possible_total *total = &job->input.totals.rows[i];
+        if (is_within(&lower, &upper, total->value, total->rest)) status = st_possible_total_refuse(&job->input, total);
     }
     if (status == ST_CLI_OK) status = st_text_out_end_row(&job->text_out, NULL);
     if (status == ST_CLI_OK) status = st_text_out_finish(&job->text_out);

@@ -230,8 +230,8 @@ static const char *fields_of(const void *entries, int64_t at) { return ((const s
 static int check_totals(const grouping *run, const st_entries *best) {
     st_input *input = &run->job->input;
     for (int32_t i = 0; run->counts != NULL && i < input->totals.count; i++) {
-        const st_last_total *total = &input->totals.rows[i];
-        if (st_entries_have(best, run->counts[total->group].record)) return st_last_total_refuse(input, total);
+        const st_possible_total *total = &input->totals.rows[i];
+        if (st_entries_have(best, run->counts[total->group].record)) return st_possible_total_refuse(input, total);
     }
     return ST_CLI_OK;
 }

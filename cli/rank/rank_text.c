@@ -32,9 +32,9 @@ static int read_row(const st_running_topk_rules *rules, const st_texts_wanted *w
 /* A total that is among the best records is either printed, or shifts the ranks of a window. */
 static int check_totals(st_input *input, const st_running_topk *row, const st_groups *groups) {
     for (int32_t i = 0; i < input->totals.count; i++) {
-        const st_last_total *total = &input->totals.rows[i];
+        const st_possible_total *total = &input->totals.rows[i];
         const st_running_topk *keeper = total->group < 0 ? row : &groups->keepers[total->group];
-        if (st_entries_have(&keeper->entries, total->record)) return st_last_total_refuse(input, total);
+        if (st_entries_have(&keeper->entries, total->record)) return st_possible_total_refuse(input, total);
     }
     return ST_CLI_OK;
 }

@@ -172,6 +172,13 @@ typedef struct st_delimited_block {
     const int32_t *codes;   /* the group of each number, from options.encoder; NULL without one */
     int32_t ends_in_total;  /* the last number is in a row that looks like a total (see skips_totals), and is not the first record */
     int32_t key_is_total;   /* with ends_in_total and `codes`: the word that makes it look so is in a column of `by` */
+    /*
+     * The element with the largest magnitude so far among the file's first 100 records, where a total may also be; the first of equal ones.
+     * -1: it is in another block, or all are 0.
+     */
+    int64_t largest;
+    int32_t largest_is_total;     /* that element's row looks like a total */
+    int32_t largest_key_is_total; /* like key_is_total, for that row */
 } st_delimited_block;
 
 /*

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""A last row that looks like a total is an error if it can change the result, unless --total says what it is."""
+"""A last or largest row that looks like a total is an error if it can change the result, unless --total says what it is."""
 
 import pytest
 from cli_program import error, run
@@ -107,3 +107,54 @@ def test_each_file_may_end_in_a_total(tmp_path):
 def test_nothing_is_written_after_the_error(tmp_path):
     error("compact", "--lower", 0, "-c", "sales", "-o", tmp_path / "kept", input=ROWS + TOTAL, status=1)
     assert not list(tmp_path.iterdir())
+
+
+HEADER, PARTS = ROWS.split("\n", 1)
+FIRST = f"{HEADER}\n{TOTAL}{PARTS}"
+WIDE = "shop,zone,sales,notes\n" + "".join(f"{{{i}}}," + "- " * 40_000 + "\n" for i in range(5))  # each block has a row or two
+
+
+@pytest.mark.parametrize("command", ["topk -k 1", "midk -k 1", "quantile", "compact --lower 25 --json", "topk -k 1 --by zone --each sum"])
+@pytest.mark.parametrize("text, line", [(FIRST, 2), (ROWS + TOTAL + "per day,a,2\n", 5)], ids=["first", "inner"])
+def test_the_largest_row(command, text, line):
+    assert f'line {line}: "Total,,60" looks like a total' in run(*command.split(), "-c", "sales", input=text, check=1).err
+    assert printed(command, text, "--total", "keep") == printed(command, text.replace("Total", "Tesco"))
+
+
+@pytest.mark.parametrize(
+    "command, text",
+    [
+        ("bottomk -k 1", "shop,sales\nTotal,-60\na,-10\nb,-50\n"),
+        ("quantile", "shop,sales\n" + "a,1\n" * 99 + "Total,99\nb,500\n"),
+        ("quantile --by zone", FIRST.replace("Total,,", "Total,b,")),
+        ("quantile", WIDE.format("a,a,1", "b,a,2", "c,a,3", "Total,,9", "d,a,3")),
+        ("quantile --by zone", WIDE.format("Total,b,9", "a,a,1", "b,a,2", "c,a,3", "d,b,3")),
+    ],
+    ids=["negative", "record 100", "in a group", "later block", "group joined in a later block"],
+)
+def test_forms_of_largest_totals(command, text):
+    assert "looks like a total" in error(*command.split(), "-c", "sales", input=text, status=1)
+
+
+@pytest.mark.parametrize(
+    "command, text",
+    [
+        ("bottomk -k 3", FIRST),
+        ("quantile --by zone", FIRST),
+        ("quantile --by sex", "geo,sex,sales\nDE,Total,9\nDE,M,4\nFR,Total,7\nFR,M,3\n"),
+        ("quantile", "operation,sales\nmean,12\nsum,9\nmax,7\n"),
+        ("quantile", "shop,sales\n" + "a,1\n" * 100 + "Total,100\nb,1\n"),
+        ("quantile", WIDE.format("Total,,9", "a,a,1", "b,a,2", "c,a,3", "d,a,30")),
+        ("quantile --by sex", WIDE.format("DE,Total,9", "a,a,1", "b,a,2", "FR,Total,3", "d,a,3").replace("zone", "sex")),
+    ],
+    ids=["not selected", "own group", "group of totals", "smaller", "record 101", "larger in a later block", "totals in a later block"],
+)
+def test_any_other_row_is_data(command, text):
+    assert printed(command, text) == printed(command, text, "--total", "keep") != ""
+
+
+def test_each_file_may_begin_with_a_total(tmp_path):
+    for name, text in (("a", ROWS.replace("30", "300")), ("b", FIRST), ("c", FIRST)):
+        (tmp_path / name).write_text(text)
+    assert "b, line 2" in error("quantile", "-c", "sales", "a", "b", cwd=tmp_path, status=1)
+    assert run("quantile", "-p", 50, "-c", "sales", "--by", "zone", "b", "c", cwd=tmp_path, check=0).out == "\t60\na\t20\nb\t20\n"

@@ -2,6 +2,7 @@
 /* delimited.c - the delimited-text reader: returns a column's numbers in blocks, and the text of their records. */
 #include "spiraltorch/delimited.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -37,6 +38,9 @@ enum { DEFAULT_LINE_LIMIT = 64 << 20 };
 /* A larger number of threads is replaced by the number of processors. */
 enum { MAX_THREADS = 4096 };
 
+/* A total that is not the last row is in a short table, so it is looked for only among this many records. */
+enum { RECORDS_WITH_TOTALS = 100 };
+
 struct st_delimited {
     st_host host;
     st_source source;
@@ -59,6 +63,7 @@ struct st_delimited {
     int64_t line;               /* the line number at which the next chunk begins */
     int64_t records, missing, unread, first_unread, beyond, repeated_headers, totals;
     int64_t numbers;    /* returned so far; counted only in a series whose empty lines are errors */
+    double largest;     /* the largest magnitude so far in the first RECORDS_WITH_TOTALS records */
     int is_cut_counted; /* a last line that ends inside quotes has already been counted as a missing record */
     int64_t non_records, first_non_record, without_key;
     st_log_set seen; /* the requested fields of a log that have occurred in a record, or were already reported as absent */
@@ -516,14 +521,24 @@ static st_status reject_empty_lines(st_delimited *reader, const st_text_chunk *c
     return ST_OK;
 }
 
-static int ends_in_total(const st_delimited *reader, const st_text_chunk *chunk) {
-    const int64_t last = chunk->column.count - 1;
-    if (last < 0 || reader->rules.log != NULL || chunk->column.records[last] == reader->first_record) return 0;
+static int is_total(const st_delimited *reader, const st_text_chunk *chunk, int64_t at) {
+    if (at < 0 || reader->rules.log != NULL) return 0;
 
     const char *record;
     size_t length;
-    st_text_chunk_record(chunk, &reader->rules, chunk->column.rows[last], &record, &length);
+    st_text_chunk_record(chunk, &reader->rules, chunk->column.rows[at], &record, &length);
     return st_is_total_row(record, length);
+}
+
+/* Returns st_delimited_block.largest, and updates reader->largest. */
+static int64_t find_largest(st_delimited *reader, const st_column *column) {
+    int64_t found = -1;
+    for (int64_t at = 0; at < column->count && column->records[at] - reader->first_record < RECORDS_WITH_TOTALS; at++) {
+        if (!isgreater(fabs(column->values[at]), reader->largest)) continue;
+        reader->largest = fabs(column->values[at]);
+        found = at;
+    }
+    return found;
 }
 
 static int has_total_key(const st_delimited *reader, int32_t code) {
@@ -589,7 +604,7 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
     if (status != ST_OK) return status;
 
     /* The caller's block is empty after an error, and every later call repeats that error. */
-    st_delimited_block own = {.struct_size = sizeof own};
+    st_delimited_block own = {.struct_size = sizeof own, .largest = -1};
     *block = own;
     if (reader->failed != ST_OK) return st_message_set(reader->failed, reader->message);
 
@@ -607,8 +622,11 @@ st_status st_delimited_next(st_delimited *reader, st_delimited_block *block) {
     own.rests = chunk->column.has_rests ? chunk->column.rests : NULL;
     own.records = chunk->column.records;
     own.codes = chunk->keys.codes;
-    own.ends_in_total = ends_in_total(reader, chunk);
+    own.ends_in_total = is_total(reader, chunk, own.count - 1) && own.records[own.count - 1] != reader->first_record;
     own.key_is_total = own.ends_in_total && own.codes != NULL && has_total_key(reader, own.codes[own.count - 1]);
+    own.largest = find_largest(reader, &chunk->column);
+    own.largest_is_total = is_total(reader, chunk, own.largest);
+    own.largest_key_is_total = own.largest_is_total && own.codes != NULL && has_total_key(reader, own.codes[own.largest]);
     *block = own;
     return ST_OK;
 }
@@ -661,6 +679,7 @@ st_status st_delimited_rewind(st_delimited *reader) {
     reader->missing = reader->unread = reader->first_unread = reader->beyond = reader->repeated_headers = 0;
     reader->non_records = reader->first_non_record = reader->without_key = reader->totals = reader->numbers = 0;
     reader->is_cut_counted = 0;
+    reader->largest = 0;
     reader->units = (st_unit_counts){0};
     reader->failed = ST_OK;
     return ST_OK;
