@@ -147,6 +147,16 @@ int st_input_copy_pipe(const st_input *input) {
                   : ST_CLI_OK;
 }
 
+const char *st_input_time_unit(const st_input *input) {
+    static const char *const units[] = {"s", "ms", "us", "ns"};
+    if (!input->is_text) return NULL;
+    if (input->cells == ST_CELLS_DURATIONS) return "s";
+    if (strcmp(input->unit, "\u00b5s") == 0 || strcmp(input->unit, "\u03bcs") == 0) return "us";
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
+        if (strcmp(input->unit, units[i]) == 0) return units[i];
+    return NULL;
+}
+
 void st_input_take_unit(st_input *input, const st_delimited_info *info) {
     input->cells = info->cells;
     snprintf(input->unit, sizeof input->unit, "%s", info->unit);

@@ -118,6 +118,9 @@ void st_input_note_header(st_input *input, const char *file, int64_t line);
 /* Once all is read: prints a note if m was the only unit, and was read as minutes without an option that says so. */
 void st_input_note_minutes(const st_input *input);
 
+/* Returns the base unit of a column of durations as far as it has been read: "s", "ms", "us" or "ns". Returns NULL for any other input. */
+const char *st_input_time_unit(const st_input *input);
+
 /* Has all further files read in the unit of this one. */
 void st_input_take_unit(st_input *input, const st_delimited_info *info);
 

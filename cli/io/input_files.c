@@ -153,6 +153,7 @@ static int open_file(const st_input *input, const char *path, int threads, st_de
     options.threads = threads;
     options.first_record = input->records;
     if (input->cells == ST_CELLS_DURATIONS) options.cells = ST_CELLS_DURATIONS;
+    if (input->cells == ST_CELLS_UNITS) options.unit = "B"; /* so that a later file of bits is converted */
     if (*input->unit) options.unit = input->unit;
     const int status = open_by_names(input, path, &options, reader, found);
     if (status == ST_CLI_OK && has_other_unit(&input->about, found))
@@ -210,9 +211,7 @@ static void keep_counts(st_input *input) {
 static void find_unit(st_input *input, const st_delimited_info *found) {
     if (*input->unit || input->cells != ST_CELLS_NUMBERS) return;
     st_input_take_unit(input, found);
-    const size_t length = strlen(input->unit);
-    if (input->cells == ST_CELLS_DURATIONS || (length > 0 && input->unit[length - 1] == 's'))
-        input->before.units.bare = input->records - input->missing;
+    if (st_input_time_unit(input) != NULL) input->before.units.bare = input->records - input->missing;
 }
 
 static int open_at(st_input *input, int32_t at) {

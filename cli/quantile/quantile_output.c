@@ -190,7 +190,7 @@ static int print_json(st_quantile_out *out) {
     if (status == ST_CLI_OK) status = print_list(out, "counts", &out->counts);
     if (status == ST_CLI_OK) status = print_list(out, "values", &out->lines);
     if (status != ST_CLI_OK) return status;
-    const char *const unit = st_text_time_unit(out->input);
+    const char *const unit = st_input_time_unit(out->input);
     if (unit) printf(",\"unit\":\"%s\"", unit);
     fputs("}\n", stdout);
     if (out->not_utf8) st_text_json_note_altered(out->input);

@@ -83,7 +83,7 @@ static int is_short_time(const char *text) {
 }
 
 void st_note_detected_unit(st_rank_job *job, const char *option, const char *text) {
-    const char *const unit = st_text_time_unit(&job->input);
+    const char *const unit = st_input_time_unit(&job->input);
     const int is_bare = text[strspn(text, DIGITS "+-.,'_ eE")] == '\0';
     reading found;
     if (unit == NULL || !parse(job, text, &found) || found.value == 0 || !isfinite(found.value)) return;

@@ -6,34 +6,12 @@
 
 static const char *plural(int64_t count) { return count == 1 ? "" : "s"; }
 
-const char *st_text_time_unit(const st_input *input) {
-    static const char *const units[] = {"s", "ms", "us", "ns"};
-    if (!input->is_text) return NULL;
-    if (input->cells == ST_CELLS_DURATIONS) return "s";
-    if (strcmp(input->unit, "\u00b5s") == 0 || strcmp(input->unit, "\u03bcs") == 0) return "us";
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
-        if (strcmp(input->unit, units[i]) == 0) return units[i];
-    return NULL;
-}
-
-static void note_words(st_rank_job *job) {
-    const st_input *input = &job->input;
-    const long long count = input->units.words;
-    if (input->cells == ST_CELLS_DATES) {
-        st_job_note(job, "the time zone name after %lld time%s was ignored, and UTC was assumed; write an offset instead, such as +0200",
-                    count, plural(count));
-    } else {
-        st_job_note(job,
-                    "the unit after %lld number%s differs from the first line's, and was ignored; join numbers and units, as in 2s, or in "
-                    "2GB with --units",
-                    count, plural(count));
-    }
-}
-
 void st_text_note_units(st_rank_job *job, int is_calculated) {
     const st_input *input = &job->input;
     const st_input_units *units = &input->units;
-    if (units->words > 0) note_words(job);
+    if (units->words > 0)
+        st_job_note(job, "the time zone name after %lld time%s was ignored, and UTC was assumed; write an offset instead, such as +0200",
+                    (long long)units->words, plural(units->words));
     if (input->cells == ST_CELLS_UNITS) {
         if (units->millis > 0 && units->bare > 0 && units->converted == 0)
             st_job_note(job, "m was taken as MiB, although other numbers have no unit; if it means thousandths, as for CPU shares, use "

@@ -5,9 +5,6 @@
 
 #include "rank/rank_job.h"
 
-/* Returns the base unit of a column of durations as far as it has been read: "s", "ms", "us" or "ns". Returns NULL for any other input. */
-const char *st_text_time_unit(const st_input *input);
-
 /* Call after all text is read. is_calculated: the result shows computed numbers, even where cells would otherwise be printed verbatim. */
 void st_text_note_units(st_rank_job *job, int is_calculated);
 

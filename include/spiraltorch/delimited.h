@@ -32,7 +32,7 @@ enum { ST_HEADER_AUTO = 0, ST_HEADER_YES = 1, ST_HEADER_NO = 2 };
 /*
  * Cell types:
  * - NUMBERS: plain numbers. Durations are detected automatically.
- * - UNITS: sizes such as 4.0K or 12MiB.
+ * - UNITS: sizes such as 4.0K or 12MiB, and rates such as 5 MB/s or 941 Mbps. They are in bytes, or in the unit "bit" if the first is.
  * - DATES: dates and times.
  * - TEXT: any text. Each nonempty cell is returned with the value 0; read it with st_delimited_text.
  * - NONE: no column is parsed. Every record is returned with the value 0.
@@ -138,7 +138,7 @@ typedef struct st_delimited_info {
     int64_t bare;      /* numbers without a unit, read in `unit` if there is one, otherwise as seconds or bytes */
     int64_t converted; /* cells with a different unit, excluding `millis` */
     int64_t millis;    /* sizes with a lowercase m: read as MiB, but may mean thousandths */
-    int64_t words;     /* whitespace-separated cells followed by an ignored time zone, or by a unit unlike the first line's */
+    int64_t words;     /* whitespace-separated timestamps followed by an ignored time zone */
     /* Nonzero durations so far that have a unit: */
     int64_t lone_m;      /* a number and m, as in 250m: read as minutes, but may mean thousandths or meters */
     int64_t other_spans; /* all others, which show that the column holds durations */
@@ -185,7 +185,7 @@ typedef struct st_delimited_block {
  * Opens a file; "-" is standard input. Free *reader with st_delimited_close. Errors:
  * - ST_E_ARGUMENT: an invalid option, or an ambiguous marker in `null`. Also an unknown column, or several columns and none selected; the
  *   message then lists the columns.
- * - ST_E_FORMAT: the first lines are malformed.
+ * - ST_E_FORMAT: the first lines are malformed, or the column's first number may be a year that names it (set skip_lines and header).
  * - ST_E_IO, ST_E_MEMORY.
  */
 ST_API st_status st_delimited_open(const st_host *host, const char *path, const st_delimited_options *options, st_delimited **reader);
@@ -196,8 +196,8 @@ ST_API st_status st_delimited_get_info(const st_delimited *reader, st_delimited_
 /*
  * Reads the next block, of at most 65,536 numbers. ST_E_FORMAT names the file, line and field. Its causes are a non-numeric cell, more
  * fields than the first line has, a line over the limit, an unclosed quote, or a cell with two readings: 1,234; 2.500 where numbers may
- * have decimal commas; 0.3 among percentages; or 2 GB below 900 KB without ST_CELLS_UNITS. ST_E_ARGUMENT at the end of a log names a field
- * that no record has. After an error, every later call returns the same error.
+ * have decimal commas; 0.3 among percentages; 2 V below 900 mV; or 2 GB below 900 KB without ST_CELLS_UNITS. ST_E_ARGUMENT at the end of
+ * a log names a field that no record has. After an error, every later call returns the same error.
  */
 ST_API st_status st_delimited_next(st_delimited *reader, st_delimited_block *block);
 

@@ -73,18 +73,6 @@ def test_another_unit_far_down():
     assert values == ["2000", "41", "41"] and "the answer is in ms" in said
 
 
-@pytest.mark.parametrize("text, arguments", [
-    ("a 900 s x\nb 2 h y\n", []),
-    ("a 900 ms\nb 2 s\n", ["--show", 3]),
-    ("name took unit\na 900 ms\nb 2 s\n", []),
-    ("a 900 MB x\nb 2 GB y\n", ["--show", 3]),
-    ("a 900 min x\n" * MANY + "b 2 days y\n", []),
-], ids=range(5))
-def test_a_unit_that_was_not_read(text, arguments):
-    values, said = ranked(text, "-c", 2, *arguments)
-    assert values[0] == "900" and "the unit after 1 number differs" in said
-
-
 def test_a_zone_that_was_not_read():
     text = "2024-05-06 09:00:00 CEST a\n2024-05-06 08:00:00 UTC b\n"
     assert ranked(text, "-c", 1, "--type", "date") == (["2024-05-06 08:00:00 UTC", "2024-05-06 09:00:00 CEST"], "")

@@ -7,12 +7,13 @@
  *
  * With a header, the last column takes the rest of the line (left). Without a header, the rest goes to the last field that all lines have,
  * or to a text column that has only numbers before it (middle). In the ranked column, which is the one whose numbers are read, a date
- * includes the time after it (right) and a number includes its unit, unless an option names that next word as a column of its own.
+ * includes the time after it (right), unless an option names that as a column, and a number includes its unit (see unit_words.h).
  */
+
+#include <stdio.h>
 
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
-#include "delimited/unit_affixes.h"
 #include "delimited/unit_words.h"
 
 static int may_be_durations(int32_t cells) { return cells == ST_CELLS_NUMBERS || cells == ST_CELLS_DURATIONS; }
@@ -125,69 +126,80 @@ static int has_multiword_durations(const st_first_lines *lines, const st_dialect
     return longer > 0 && single > 0;
 }
 
-/* Statistics about the word that follows the ranked number in the first lines, which may be its unit, as in "900 ms". */
+/* The words that follow the ranked numbers of the first lines, which may be their units, as in "900 ms". */
 typedef struct next_words {
-    int numbers, units; /* lines that have a ranked number, and those among them whose next word is a unit */
-    int sizes;          /* units of size, as opposed to those of time */
-    int joined;         /* units that can be parsed together with their number; see st_unit_end */
-    int measured;       /* units that st_measure_take recognizes and that equal the first unit, so that they need no conversion */
-    /* Whether the units differ, and whether some unit has several letters. A single letter is weak evidence of a unit. */
-    int are_mixed, are_spelled;
-    double first; /* st_unit_factor of the first unit */
+    int numbers, words;   /* lines that have a nonzero ranked number, and those among them that have a word after it */
+    int first_line;       /* the first of the latter */
+    st_plain_field first; /* its word */
+    unsigned kinds;       /* the ST_UNIT_* that all words are */
+    int are_mixed;        /* the words are different units, or some cells are durations by themselves, as 900ms is */
 } next_words;
 
 static next_words count_next_words(const st_first_lines *lines, const st_dialect *dialect) {
-    const int32_t cells = dialect->cells.cells;
-    next_words found = {0};
-    uint64_t first = 0, measure;
-    for (int at = dialect->has_header; at < lines->count; at++) {
+    const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = dialect->cells.decimal};
+    next_words found = {.kinds = ST_UNIT_DURATION | ST_UNIT_SIZE | ST_UNIT_SYMBOL};
+    for (int at = dialect->has_header; at < lines->count && found.kinds != 0; at++) {
         const char *end = lines->text + lines->records[at].start + lines->records[at].length;
         st_plain_field cell;
-        char bare[ST_MEASURED_BYTES];
-        if (!st_first_lines_ranked(dialect, lines, at, &cell) || cell.is_quoted) continue;
-        if (st_number_marks(&cell, NULL) == ST_MARKS_NOT_A_NUMBER) continue;
-        const char *stop = cell.text + cell.length;
-        const st_plain_field word = st_next_word(stop, end);
-        const double factor = st_unit_factor(cells, &word);
+        double value;
+        uint32_t rest;
+        if (!st_first_lines_ranked(dialect, lines, at, &cell) || cell.is_quoted || cell.length == 0) continue;
+        found.are_mixed |= st_duration_read(cell.text, cell.length, plain.decimal, 0, &value);
+        if (!st_is_digit(cell.text[cell.length - 1]) || st_cell_classify(&plain, &cell) != ST_LOOKS_NUMBER) continue;
+        if (st_cell_read(&plain, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0) continue;
+
+        const st_plain_field word = st_next_word(cell.text + cell.length, end);
         found.numbers++;
-        if (factor == 0) continue;
-        if (st_measure_take(cell.text, (size_t)(word.text + word.length - cell.text), bare, &measure) == 0) measure = 0;
-        if (found.units++ == 0) found.first = factor, first = measure;
-        found.sizes += factor > 0;
-        found.joined += st_unit_end(cells, stop, end) > stop;
-        found.measured += measure != 0 && measure == first;
-        found.are_mixed |= factor != found.first;
-        found.are_spelled |= word.length > 1;
+        if (word.length == 0) continue;
+        if (found.words++ == 0) found.first = word, found.first_line = at;
+        found.kinds &= st_units_shared_kinds(found.first, word);
+        found.are_mixed |= !st_units_are_equal(found.first, word);
     }
     return found;
 }
 
-/*
- * Handles ranked numbers that are mostly followed by a unit, as in "900 ms". If the evidence is clear, the cell is extended over the unit.
- * Otherwise only dialect->next_unit is set, so that the reader can count and report the lines that have a different unit. It rejects them
- * if all are sizes that ST_CELLS_UNITS would read.
- */
-static void find_units(const st_first_lines *lines, st_dialect *dialect) {
+/* Whether the options make the word after the ranked number of line `at` a label: they group by it, or show it as for `uniq -c`. */
+static int is_label(const st_first_lines *lines, const st_dialect *dialect, int at) {
+    const int64_t words = st_words_at(lines, at);
+    const int64_t ranked = dialect->column < 0 ? words + dialect->column : dialect->column;
+    for (int i = ranked == 0 ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
+        if (dialect->columns[i] + (dialect->columns[i] < 0 ? words : 0) == ranked + 1) return 1;
+    return 0;
+}
+
+/* Whether a word is s, ms, us or ns, which a column of plain numbers can have as its unit. */
+static int is_seconds_symbol(const char *word) {
+    int scale;
+    return st_duration_scale(word, &scale) && strlen(word) <= strlen("\u00b5s") && word[strlen(word) - 1] == 's';
+}
+
+/* Whether the reader converts the durations of the next words as it does those of CSV cells, without an implied unit. */
+static int converts_durations(const st_delimited_options *options, const st_dialect *dialect, const next_words *found) {
+    if ((found->kinds & ST_UNIT_DURATION) == 0) return 0;
+    if (options->cells == ST_CELLS_DURATIONS || options->cells == ST_CELLS_MILLI || is_seconds_symbol(dialect->next_unit)) return 1;
+    const int are_detected = options->cells == ST_CELLS_NUMBERS && options->unit == NULL;
+    return are_detected && (found->are_mixed || dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST);
+}
+
+/* If the words after the ranked numbers are their units, sets dialect->next_unit, and extends the cells over them (see unit_words.h). */
+static void find_units(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *takes = &dialect->takes[ST_DIALECT_COLUMNS];
     const uint8_t before = *takes;
+    if (!st_cells_are_numbers(options->cells) || options->cells == ST_CELLS_DATES || before > ST_TAKES_REST) return;
     *takes = ST_TAKES_FIELD;
     const next_words found = count_next_words(lines, dialect);
     *takes = before;
-    if (2 * found.units <= found.numbers) return;
-    /* A mix of sizes, times and other words, such as the countries GB, US and DE, is no column of units. */
-    if (found.units < found.numbers && found.sizes > 0 && found.sizes < found.units) return;
-    dialect->next_unit = found.first;
-    if (before != ST_TAKES_FIELD) return;
+    if (found.kinds == 0 || 2 * found.words <= found.numbers) return;
 
-    /* A word that is shown may be a label, as in the output of `uniq -c`. */
-    const int is_unit_shown = is_shown(dialect, dialect->column + 1);
-    const int has_only_sizes = found.sizes == found.numbers && found.are_spelled;
-    if (dialect->cells.cells == ST_CELLS_NUMBERS && has_only_sizes && !is_unit_shown) st_dialect_doubt(dialect, ST_DOUBT_SIZE, "");
-    if (found.joined < found.numbers) return;
+    const int reads_sizes = options->cells == ST_CELLS_UNITS && (found.kinds & ST_UNIT_SIZE) != 0;
+    if (!reads_sizes && is_label(lines, dialect, found.first_line)) return;
 
-    const int are_sizes = dialect->cells.cells == ST_CELLS_UNITS && found.are_spelled; /* a later line may have another unit */
-    if ((dialect->has_header || is_unit_shown) && !(are_sizes && has_only_sizes)) return;
-    if (are_sizes || (found.are_mixed ? found.are_spelled : found.measured == found.numbers)) *takes = ST_TAKES_UNIT;
+    if (options->unit != NULL && !reads_sizes)
+        snprintf(dialect->next_unit, sizeof dialect->next_unit, "%s", options->unit);
+    else
+        snprintf(dialect->next_unit, sizeof dialect->next_unit, "%.*s", (int)found.first.length, found.first.text);
+    dialect->is_unit_implied = !reads_sizes && !converts_durations(options, dialect, &found);
+    if (before == ST_TAKES_FIELD) *takes = ST_TAKES_UNIT;
 }
 
 /*
@@ -231,6 +243,9 @@ static void limit_timestamps(const st_delimited_options *options, const st_first
 
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     const int count = dialect->show_count + dialect->by_count;
+    dialect->next_unit[0] = '\0';
+    dialect->is_unit_implied = 0;
+    if (dialect->is_placed) find_units(options, lines, dialect);
     if (dialect->delimiter != ' ' || dialect->is_placed) return;
     const int64_t most = dialect->fields;
     const int is_counted = options->cells == ST_CELLS_NONE;
@@ -257,7 +272,7 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
             dialect->takes[at] = ST_TAKES_DURATION;
     }
     limit_timestamps(options, lines, dialect);
-    if (dialect->column >= 0 && st_cells_are_numbers(options->cells) && options->cells != ST_CELLS_DATES) find_units(lines, dialect);
+    find_units(options, lines, dialect);
     if (st_cells_are_numbers(options->cells)) note_signs(lines, dialect);
     dialect->fields = fields;
 }

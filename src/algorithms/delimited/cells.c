@@ -151,7 +151,8 @@ static int read_grouped(const st_cell_rules *rules, const char *text, size_t len
         length = used;
         if (read_bare(text, length, rules->decimal, 1, value, rest)) return 1;
     }
-    return rules->cells == ST_CELLS_UNITS && st_units_read(text, length, rules->decimal, value, rest);
+    const st_size_base base = rules->measure == ST_MEASURE_BIT ? ST_SIZE_BITS : ST_SIZE_BYTES;
+    return rules->cells == ST_CELLS_UNITS && st_units_read(text, length, rules->decimal, base, value, rest);
 }
 
 int st_cell_is_missing(const char *text, size_t length) {
@@ -176,7 +177,9 @@ static int read_duration(const st_cell_rules *rules, const char *text, size_t le
 static int read_with_m(const st_cell_rules *rules, const char *text, size_t length, double *value) {
     st_plain_number number;
     if ((rules->cells != ST_CELLS_MILLI && rules->measure != 'm') || !st_has_lone_m(text, length)) return 0;
-    if (!st_read_plain(text, length - 1 - (text[length - 2] == ' '), rules->decimal, 0, &number)) return 0;
+    size_t digits = length - 1;
+    while (digits > 0 && is_blank(text[digits - 1])) digits--;
+    if (!st_read_plain(text, digits, rules->decimal, 0, &number)) return 0;
     const double magnitude = st_nearest_double(number.digits, -number.places - (rules->cells == ST_CELLS_MILLI ? 3 : 0));
     *value = number.is_negative ? -magnitude : magnitude;
     return 1;

@@ -26,9 +26,10 @@ static inline int st_cells_are_numbers(int32_t cells) { return cells != ST_CELLS
 
 /*
  * The results of parsing a cell. AMBIGUOUS marks a cell with two possible values. If no thousands separator is set, 1,234 may be 1234 or
- * 1.234, and so may 1.234 in a file of decimal commas. If no date order is set, 05/06/2024 may be in May or in June.
+ * 1.234, and so may 1.234 in a file of decimal commas. If no date order is set, 05/06/2024 may be in May or in June. OTHER_UNIT
+ * marks a number whose next word is a unit that cannot be converted (see unit_words.h).
  */
-enum { ST_CELL_NUMBER = 0, ST_CELL_MISSING, ST_CELL_TEXT, ST_CELL_AMBIGUOUS };
+enum { ST_CELL_NUMBER = 0, ST_CELL_MISSING, ST_CELL_TEXT, ST_CELL_AMBIGUOUS, ST_CELL_OTHER_UNIT };
 
 /* This many bytes after a cell must be readable, so that the parser can load whole words. Their contents do not matter. */
 enum { ST_CELL_SLACK = 32 };

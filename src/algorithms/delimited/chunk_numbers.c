@@ -207,6 +207,24 @@ static int read_joined(const st_text_chunk *chunk, const st_record_rules *rules,
     return length > 0 ? st_cell_read(&rules->dialect->cells, joined, length, value, rest) : ST_CELL_MISSING;
 }
 
+/*
+ * Given that *cell is a number, with the value *value: extends the cell over its next word if that is a unit, and parses it again. Returns
+ * ST_CELL_NUMBER or ST_CELL_OTHER_UNIT.
+ */
+static int read_with_unit(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char *cell, size_t *length,
+                          double *value, uint32_t *rest) {
+    const char *record;
+    size_t size;
+    st_text_chunk_record(chunk, rules, row, &record, &size);
+    const char *const stop = st_unit_end(rules->dialect, cell + *length, record + size);
+    if (stop == cell + *length || *value == 0) return ST_CELL_NUMBER; /* zero is the same in every unit */
+
+    *length = (size_t)(stop - cell);
+    if (read_cell(rules, cell, *length, value, rest) == ST_CELL_NUMBER) return ST_CELL_NUMBER;
+    *rest = 0;
+    return st_read_in_implied_unit(rules->dialect, cell, *length, value) ? ST_CELL_NUMBER : ST_CELL_OTHER_UNIT;
+}
+
 int st_text_chunk_number(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
                          double *value, uint32_t *rest) {
     const st_dialect *dialect = rules->dialect;
@@ -223,12 +241,13 @@ int st_text_chunk_number(const st_text_chunk *chunk, const st_record_rules *rule
     if (dialect->cells.cells == ST_CELLS_NONE) return ST_CELL_NUMBER;
 
     int kind = dialect->has_time_column ? read_joined(chunk, rules, row, value, rest) : read_cell(rules, *cell, *length, value, rest);
-    if (kind == ST_CELL_TEXT && dialect->is_placed && !dialect->has_time_column) {
+    if (kind == ST_CELL_TEXT && dialect->is_placed && !dialect->has_time_column)
         kind = read_first_word(dialect, *cell, *length, value, rest);
-    } else if (kind == ST_CELL_TEXT && (takes >= ST_TAKES_OFFSET || (takes == ST_TAKES_REST && !dialect->has_header))) {
+    if (kind == ST_CELL_TEXT && (takes >= ST_TAKES_OFFSET || (takes == ST_TAKES_REST && !dialect->has_header))) {
         /* The cell was extended over further words, which may be other text. Try its first word by itself. */
         st_text_chunk_field(chunk, rules, row, dialect->column, ST_TAKES_FIELD, cell, length);
         kind = read_cell(rules, *cell, *length, value, rest);
+        if (kind == ST_CELL_NUMBER && dialect->next_unit[0] != '\0') kind = read_with_unit(chunk, rules, row, *cell, length, value, rest);
     }
 
     return is_null(rules, *cell, *length, kind, *value, *rest) ? ST_CELL_MISSING : kind;
@@ -270,13 +289,7 @@ static void inspect_number(st_text_chunk *chunk, const st_record_rules *rules, s
         size_t record_length;
         st_text_chunk_record(chunk, rules, row, &text, &record_length);
         st_unit_counts_add_cell(&chunk->units, dialect, cell, length, value);
-        const int64_t other_units = chunk->units.words;
-        st_unit_counts_add_word(&chunk->units, dialect, stop, text + record_length);
-        if (chunk->units.words > other_units && (watched & ST_DOUBT_BIT(SIZE)) != 0) {
-            const st_plain_field unit = st_next_word(stop, text + record_length);
-            raised |= ST_DOUBT_BIT(SIZE);
-            length = (size_t)(unit.text + unit.length - cell); /* so that the error quotes the unit too */
-        }
+        st_unit_counts_add_zone(&chunk->units, dialect, stop, text + record_length);
     }
 
     /* The quick tests exclude nearly all cells. A short cell such as 0 has an extreme value, but cannot be out of range. */
@@ -313,10 +326,11 @@ int st_text_chunk_reject(st_text_chunk *chunk, const st_record_rules *rules, siz
     if (kind == ST_CELL_MISSING && !rules->rejects_missing) return count_missing(chunk);
     if (kind == ST_CELL_TEXT && rules->skips_unread && !is_number_with_separators(rules, cell, length)) return skip_unreadable(chunk, at);
 
-    const int error = kind == ST_CELL_MISSING ? ST_CHUNK_ERROR_MISSING
-                      : kind == ST_CELL_TEXT  ? ST_CHUNK_ERROR_TEXT
-                                              : ST_CHUNK_ERROR_AMBIGUOUS;
-    st_text_chunk_stop(chunk, error, cell_at, length);
+    static const int errors[] = {[ST_CELL_MISSING] = ST_CHUNK_ERROR_MISSING,
+                                 [ST_CELL_TEXT] = ST_CHUNK_ERROR_TEXT,
+                                 [ST_CELL_AMBIGUOUS] = ST_CHUNK_ERROR_AMBIGUOUS,
+                                 [ST_CELL_OTHER_UNIT] = ST_CHUNK_ERROR_OTHER_UNIT};
+    st_text_chunk_stop(chunk, errors[kind], cell_at, length);
     chunk->error_row = row;
     return 0;
 }

@@ -51,7 +51,7 @@ struct st_delimited {
     st_chunk_reader chunks;
     const char *name_pointers[ST_DIALECT_COLUMNS];
     const char *line_end;
-    char unit[ST_MEASURE_BYTES];
+    char unit[ST_NEXT_UNIT_BYTES];
     int is_json_document, is_part;
     void *path, *comment, *null, *time_format, *header, *header_lines;
     size_t path_capacity, comment_capacity, null_capacity, time_format_capacity, header_capacity, header_lines_capacity;
@@ -119,6 +119,7 @@ static void name_units(st_delimited *reader) {
     st_measure_name(dialect->cells.measure, reader->unit);
     const char *const unit = dialect->cells.cells == ST_CELLS_DURATIONS ? "s" : reader->unit;
     if (*unit != '\0') st_show_name(dialect->column_unit, sizeof dialect->column_unit, unit, strlen(unit));
+    if (dialect->is_unit_implied) memcpy(reader->unit, dialect->next_unit, sizeof reader->unit);
 }
 
 /*

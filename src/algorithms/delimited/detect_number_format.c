@@ -14,6 +14,7 @@
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
 #include "delimited/name_encodings.h"
+#include "delimited/size_units.h"
 #include "delimited/unit_affixes.h"
 
 /* Counts of the separators and units in the first lines. Members that start with own_ cover only the ranked column. */
@@ -208,6 +209,18 @@ static void check_physical_unit(const st_delimited_options *options, const forma
                     st_show_name(shown, sizeof shown, name, strlen(name)));
 }
 
+/* Whether the first size that says what it counts is in bits, as 941 Mbits/sec is. */
+static int counts_bits(const st_first_lines *lines, const st_dialect *dialect) {
+    st_size_base base = ST_SIZE_UNNAMED;
+    for (int at = dialect->has_header; at < lines->count && base == ST_SIZE_UNNAMED; at++) {
+        st_plain_field cell;
+        if (!st_first_lines_ranked(dialect, lines, at, &cell)) continue;
+        st_trim_blanks(&cell.text, &cell.length);
+        if (st_cell_kind(&dialect->cells, cell) == ST_CELL_NUMBER) base = st_size_base_of(cell.text, cell.length);
+    }
+    return base == ST_SIZE_BITS;
+}
+
 /*
  * Sets has_hours and has_several_units. Also raises ST_DOUBT_CLOCK: 08:30 is read as minutes and seconds, but may mean hours and minutes,
  * unless the first lines have a cell with a fraction (1:23.4) or with three parts (1:02:03), which confirms the reading.
@@ -268,6 +281,7 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
         dialect->delimiter == ';' && found.decimal_commas > 0 && found.thousands_commas == 0 && options->thousands != ',';
     if (options->decimal == 0 && found.own_points == 0 && (has_commas || (is_free && found.own_groups > 0))) cells->decimal = ',';
     if (cells->decimal == ',' && cells->thousands == 0 && found.own_points == 0) cells->thousands = found.groups != 0 ? found.groups : '.';
+    if (options->cells == ST_CELLS_UNITS && options->unit == NULL && counts_bits(lines, dialect)) cells->measure = ST_MEASURE_BIT;
     dialect->has_detected_comma = cells->decimal == ',' && options->decimal == 0 && options->thousands == 0;
     if (!is_free || found.own_groups > 0) return;
     if (cells->decimal == ',' && found.groups == 0) st_dialect_doubt(dialect, ST_DOUBT_THOUSANDS, found.example);

@@ -73,6 +73,7 @@ enum {
 };
 
 enum { ST_DIALECT_COLUMNS = 64, ST_DIALECT_NAME_BYTES = 64, ST_DIALECT_UNIT_BYTES = 32, ST_DIALECT_NOTE_BYTES = 512 };
+enum { ST_NEXT_UNIT_BYTES = 16 };
 
 /* The length of the prefix of a line that names a log's columns: "#Fields:" in a W3C log, or "#fields" and a tab in a Zeek log. */
 enum { ST_DIRECTIVE_BYTES = 8 };
@@ -125,8 +126,9 @@ typedef struct st_dialect {
     int32_t has_hours;          /* the first durations have clocks with hours, such as 09:00:00, and none such as 09:00 */
     int32_t has_several_units;  /* the first durations have more than one unit */
 
-    /* If most ranked numbers are followed by a unit as a separate word, as in "900 ms": st_unit_factor of the first unit. Otherwise 0. */
-    double next_unit;
+    /* If the ranked numbers are followed by a unit as a separate word, as in "900 ms": the first of these. Otherwise "". */
+    char next_unit[ST_NEXT_UNIT_BYTES];
+    int32_t is_unit_implied; /* the numbers are read in next_unit, which is no part of their cells; see unit_words.h */
 
     /* What is normal in the first lines. The reader compares later lines with these values to find shifted fields (shifted_fields.h). */
     int32_t quoted_spaces;        /* for ST_DOUBT_SHIFT: the result of st_count_quoted_spaces for the ranked cells */

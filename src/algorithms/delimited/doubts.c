@@ -35,9 +35,6 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
                 "it with options.null",
                 example);
             break;
-        case ST_DOUBT_SIZE:
-            snprintf(note, SIZE, "\"%s\" has another unit than the first size; --units compares sizes by value", example);
-            break;
         case ST_DOUBT_CLOCK:
             snprintf(note, SIZE, "%s was read as minutes and seconds; write hours and minutes as %s:00", example, example);
             break;

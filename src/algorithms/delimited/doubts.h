@@ -21,7 +21,6 @@ typedef enum st_doubt {
     ST_DOUBT_FRACTION,  /* 2.500 may mean 2.5 or 2500, in a file that has semicolons, or tabs and decimal commas */
     ST_DOUBT_THOUSANDS, /* 2.500 was read as 2500, because other numbers have decimal commas */
     ST_DOUBT_PERCENT,   /* 0.3 in a column of percentages may mean 0.3% or 30% */
-    ST_DOUBT_SIZE,      /* the numbers are followed by size units that differ, as in 900 KB and 2 GB, but are not read as sizes */
     ST_DOUBT_CLOCK,     /* 08:30 was read as minutes and seconds, but may mean hours and minutes */
     ST_DOUBT_YEAR,      /* a timestamp has no year, so ST_ASSUMED_YEAR was used */
     ST_DOUBT_CENTURY,   /* 13/06/24 was read as day/month/year, but may have the year first */
@@ -47,7 +46,7 @@ typedef enum st_doubt {
 /* A bit mask of doubts, in which each member sets the bit 1 << doubt. */
 typedef uint32_t st_doubt_set;
 #define ST_DOUBT_BIT(name) ((st_doubt_set)1 << ST_DOUBT_##name)
-#define ST_DOUBTS_REFUSED (ST_DOUBT_BIT(FRACTION) | ST_DOUBT_BIT(PERCENT) | ST_DOUBT_BIT(SIZE))
+#define ST_DOUBTS_REFUSED (ST_DOUBT_BIT(FRACTION) | ST_DOUBT_BIT(PERCENT))
 #define ST_DOUBTS_OF_RECORDS (ST_DOUBT_BIT(ADDRESSES) | ST_DOUBT_BIT(WIDTH) | ST_DOUBT_BIT(ALIGNMENT))
 #define ST_DOUBTS_OF_KEYS (ST_DOUBT_BIT(COUNT) - ST_DOUBT_BIT(KEY_ZONE))
 
@@ -65,7 +64,7 @@ const char *st_doubt_describe(st_doubt doubt, const char *example, char note[ST_
 
 /*
  * Returns the doubts in `watched` that a cell raises. `cell` is its text without quotes, and `value` is the number that it was parsed as.
- * The doubts that depend on the text around the cell, such as ST_DOUBT_PLUS and ST_DOUBT_SIZE, are left to the caller.
+ * The doubts that depend on the text around the cell, such as ST_DOUBT_PLUS, are left to the caller.
  */
 st_doubt_set st_doubts_of_cell(st_doubt_set watched, const st_cell_rules *rules, const char *cell, size_t length, double value);
 

@@ -144,7 +144,7 @@ static int read_parts(cursor *in) {
         }
         /* The programs ps and Slurm write days and a time as 1-04:05:06. */
         if (in->next == 0 && take(in, '-')) return add(in, digits, length, DAYS) && read_clock(in);
-        take(in, ' ');
+        while (take(in, ' ') || take(in, '\t')) continue;
         const char *const name = in->at;
         while (in->at < in->end && !is_digit(*in->at) && *in->at != ' ' && *in->at != ',') in->at++;
         const int unit = find_unit(name, (size_t)(in->at - name));

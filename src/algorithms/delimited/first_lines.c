@@ -135,8 +135,8 @@ int st_first_lines_ranked(const st_dialect *dialect, const st_first_lines *lines
     while (!is_found && st_plain_fields_next(&fields, cell)) is_found = fields.count - 1 == position;
     if (is_found && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST && !cell->is_quoted)
         cell->length = (size_t)(fields.record + fields.length - cell->text);
-    if (is_found && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_UNIT && !cell->is_quoted)
-        cell->length = (size_t)(st_unit_end(dialect->cells.cells, cell->text + cell->length, fields.record + fields.length) - cell->text);
+    if (is_found && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_UNIT && !cell->is_quoted && cell->length > 0)
+        cell->length = (size_t)(st_unit_end(dialect, cell->text + cell->length, fields.record + fields.length) - cell->text);
     return is_found;
 }
 

@@ -50,7 +50,9 @@ static void take_unit(st_log_value *value) {
     if (value->kind != ST_LOG_BARE || *stop != ' ' || stop[-1] < '0' || stop[-1] > '9') return;
     st_plain_field word = {.text = stop + 1};
     while (!is_space(word.text[word.length]) && word.text[word.length] != '=') word.length++;
-    if (word.text[word.length] != '=' && st_unit_factor(ST_CELLS_NUMBERS, &word) != 0) value->length += 1 + (uint32_t)word.length;
+    /* A bare number of bytes or bits is a size already, and can be read without ST_CELLS_UNITS. */
+    const int is_unit = word.text[word.length] != '=' && (st_unit_seconds(word) != 0 || st_unit_bytes(word) > 1);
+    if (is_unit) value->length += 1 + (uint32_t)word.length;
 }
 
 int st_logfmt_line_read(const st_log_fields *fields, const char *at, const char *end, st_log_keys *keys, st_log_value *values) {

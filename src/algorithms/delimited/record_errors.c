@@ -9,9 +9,11 @@
 #include "delimited/dates.h"
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
+#include "delimited/size_units.h"
 #include "delimited/text_chunk.h"
 #include "delimited/time_format.h"
 #include "delimited/unit_affixes.h"
+#include "delimited/unit_words.h"
 #include "delimited/unquote.h"
 
 static st_status fail_long(const st_text_chunk *chunk, const st_record_rules *rules, const char *file, long long line, int64_t first_line) {
@@ -69,6 +71,21 @@ static int is_ellipsis(const char *cell, size_t length) {
     return 0;
 }
 
+/* Returns advice for a number whose next word cannot be converted to dialect->next_unit. It completes the message: "CELL" ... */
+static const char *advise_on_next_word(const st_dialect *dialect, const char *cell, size_t length) {
+    const st_plain_field number = st_next_word(cell, cell + length);
+    const unsigned kinds = st_units_shared_kinds(st_next_word(number.text + number.length, cell + length), st_next_unit(dialect));
+    if ((kinds & ST_UNIT_SIZE) != 0 && dialect->cells.cells != ST_CELLS_UNITS)
+        return "has another unit than the first size; --units compares sizes by value";
+    return "is in a different unit than the other cells; convert them to one unit";
+}
+
+static int is_size_unit(uint64_t measure) {
+    char name[ST_MEASURE_BYTES];
+    st_measure_name(measure, name);
+    return st_size_base_of(name, strlen(name)) != ST_SIZE_UNNAMED;
+}
+
 /* Returns advice for a cell that is not a number. It completes the message: "CELL" is ... */
 static const char *advise(const st_record_rules *rules, const char *cell, size_t length) {
     st_trim_blanks(&cell, &length);
@@ -92,6 +109,7 @@ static const char *advise(const st_record_rules *rules, const char *cell, size_t
     if ((marks == ST_MARKS_DECIMAL_COMMA || st_has_comma_and_exponent(&field)) && dialect->cells.decimal != ',')
         return "not a number by itself; --decimal , reads it";
     const int is_size = st_cell_read(&units, cell, length, &value, &rest) == ST_CELL_NUMBER;
+    if (is_size && is_size_unit(dialect->cells.measure)) return "in another unit than the first size; --units compares sizes by value";
     if (used > 0 && measure != dialect->cells.measure && (!is_size || dialect->cells.measure != 0) && marks != ST_MARKS_NOT_A_NUMBER)
         return dialect->cells.measure != 0 ? "in a different unit than the other cells; convert them to one unit"
                                            : "not a plain number like those in the first lines; remove its unit";
@@ -200,6 +218,8 @@ static st_status fail_cell(const st_text_chunk *chunk, const st_record_rules *ru
     if (dialect->cells.cells == ST_CELLS_DATES && chunk->error == ST_CHUNK_ERROR_TEXT)
         return fail_date(&dialect->cells, where, cell, length);
     st_show_text(shown, sizeof shown, cell, length);
+    if (chunk->error == ST_CHUNK_ERROR_OTHER_UNIT)
+        return st_fail(ST_E_FORMAT, "%s: \"%s\" %s", where, shown, advise_on_next_word(dialect, cell, length));
     if (chunk->error == ST_CHUNK_ERROR_AMBIGUOUS)
         return st_fail(ST_E_FORMAT, "%s: \"%s\" can be read in two ways; say %s", where, shown,
                        dialect->cells.cells == ST_CELLS_DATES ? "--type dmy or --type mdy, or --type ymd if a two-digit year comes first"

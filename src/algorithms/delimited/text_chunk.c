@@ -262,7 +262,7 @@ static int find_whitespace_field(const st_dialect *dialect, int64_t position, in
     /* Extend the field over the other words of a timestamp, a duration, or a number with a unit. */
     if (takes != ST_TAKES_DURATION && takes != ST_TAKES_UNIT) stop = st_timestamp_end(dialect, takes, at, stop, end);
     if (takes == ST_TAKES_DURATION) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
-    if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect->cells.cells, stop, end);
+    if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect, stop, end);
     *length = (size_t)(stop - at);
     return 1;
 }
@@ -326,7 +326,9 @@ __attribute__((noinline)) static int find_aligned_field(const st_dialect *dialec
                                                         size_t *length) {
     const char *const end = *text + *length;
     st_aligned_field(&dialect->alignment, position, text, length);
-    return take_cell(*text, *length, end, takes, text, length);
+    if (!take_cell(*text, *length, end, takes, text, length)) return 0;
+    if (takes == ST_TAKES_UNIT) *length = (size_t)(st_unit_end(dialect, *text + *length, end) - *text);
+    return 1;
 }
 
 /*

@@ -58,6 +58,7 @@ enum {
     ST_CHUNK_ERROR_DIRECTIVE,   /* a #Fields line differs from the header */
     ST_CHUNK_ERROR_NO_RECORD,   /* a line of a log is not a record */
     ST_CHUNK_ERROR_TIME,        /* the timestamp that options.bucket groups by is missing or invalid */
+    ST_CHUNK_ERROR_OTHER_UNIT,  /* see ST_CELL_OTHER_UNIT */
     ST_CHUNK_ERROR_TEXT,
     ST_CHUNK_ERROR_MISSING,
     ST_CHUNK_ERROR_AMBIGUOUS

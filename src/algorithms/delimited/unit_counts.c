@@ -19,7 +19,8 @@ static int has_durations(const st_cell_rules *rules) {
 static int has_zones(const st_dialect *dialect) { return dialect->cells.cells == ST_CELLS_DATES && dialect->delimiter == ' '; }
 
 int st_units_are_counted(const st_dialect *dialect) {
-    return has_durations(&dialect->cells) || dialect->cells.cells == ST_CELLS_UNITS || dialect->next_unit != 0 || has_zones(dialect);
+    if (dialect->is_unit_implied) return st_unit_seconds(st_next_unit(dialect)) != 0;
+    return has_durations(&dialect->cells) || dialect->cells.cells == ST_CELLS_UNITS || has_zones(dialect);
 }
 
 /* Whether a duration is a single number with the unit `wanted`. For seconds, 12s is, but 5m12s is not. */
@@ -39,6 +40,10 @@ static int has_measure(const char *cell, size_t length, uint64_t wanted) {
 void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, const char *cell, size_t length, double value) {
     const st_cell_rules *rules = &dialect->cells;
     const int is_size = rules->cells == ST_CELLS_UNITS;
+    if (dialect->is_unit_implied) {
+        counts->converted += length > 0 && (unsigned char)cell[length - 1] >= 'A'; /* only a cell with another unit has a word */
+        return;
+    }
     if ((!is_size && !has_durations(rules)) || value == 0 || !isfinite(value)) return; /* zero, infinity and NaN are the same in any unit */
     for (size_t i = 1; dialect->is_placed && i < length; i++)
         if (cell[i - 1] == ' ' && (cell[i] == '(' || cell[i] == '/')) length = i; /* a remark follows */
@@ -55,12 +60,10 @@ void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, 
     }
 }
 
-void st_unit_counts_add_word(st_unit_counts *counts, const st_dialect *dialect, const char *stop, const char *end) {
-    const int is_time = has_zones(dialect);
-    if (!is_time && (dialect->next_unit == 0 || !st_is_digit(stop[-1]))) return;
+void st_unit_counts_add_zone(st_unit_counts *counts, const st_dialect *dialect, const char *stop, const char *end) {
+    if (!has_zones(dialect)) return;
     const st_plain_field word = st_next_word(stop, end);
-    const double factor = is_time ? 0 : st_unit_factor(dialect->cells.cells, &word);
-    counts->words += is_time ? st_is_zone(&word) : factor != 0 && factor != dialect->next_unit;
+    counts->words += st_is_zone(&word);
 }
 
 void st_unit_counts_add(st_unit_counts *counts, const st_unit_counts *more) {

@@ -13,20 +13,14 @@ typedef struct st_unit_counts {
     int64_t bare, converted, millis, words, lone_m, other_spans;
 } st_unit_counts;
 
-/*
- * Whether the units of a file's cells need counting. They do for durations and sizes, for numbers that are followed by a unit as a separate
- * word, and for whitespace-delimited timestamps, which may be followed by a time zone.
- */
+/* Whether a file's units need counting. They do for durations, sizes, and whitespace-delimited timestamps, which a zone may follow. */
 int st_units_are_counted(const st_dialect *dialect);
 
 /* Adds an unquoted cell, which was parsed as `value`, to the count for its kind of unit. */
 void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, const char *cell, size_t length, double value);
 
-/*
- * Increments counts->words if the word after a whitespace-delimited cell changes its meaning: a time zone, or another unit than
- * dialect->next_unit. The cell ends at `stop`, and its record at `end`.
- */
-void st_unit_counts_add_word(st_unit_counts *counts, const st_dialect *dialect, const char *stop, const char *end);
+/* Increments counts->words if a time zone follows a whitespace-delimited timestamp. The cell ends at `stop`, and its record at `end`. */
+void st_unit_counts_add_zone(st_unit_counts *counts, const st_dialect *dialect, const char *stop, const char *end);
 
 void st_unit_counts_add(st_unit_counts *counts, const st_unit_counts *more);
 

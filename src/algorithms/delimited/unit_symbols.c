@@ -37,24 +37,45 @@ static size_t without_exponent(const char *text, size_t length) {
     return length > 0 && text[length - 1] == '^' ? length - 1 : length;
 }
 
-static int is_single_unit(const char *text, size_t length) {
-    length = without_exponent(text, length);
-    if (length == 0) return 0;
-    if (is_listed(prefixed, text, length, 0) || is_listed(symbols, text, length, 0) || is_listed(names, text, length, 1)) return 1;
-    if (text[length - 1] == 's' && is_listed(names, text, length - 1, 1)) return 1;
-    for (size_t prefix = 1; prefix <= 2 && prefix < length; prefix++)
-        if (is_listed(prefixes, text, prefix, 0) && is_listed(prefixed, text + prefix, length - prefix, 0)) return 1;
-    return length == 2 && memcmp(text, "Nm", 2) == 0;
+/* Returns the length of a spelled unit, such as Volts, without its plural s. Returns 0 for any other text. */
+static size_t name_length(const char *text, size_t length) {
+    if (is_listed(names, text, length, 1)) return length;
+    return length > 0 && text[length - 1] == 's' && is_listed(names, text, length - 1, 1) ? length - 1 : 0;
 }
+
+/* Returns the length of a single unit's prefix, which is 0 if it has none. Returns -1 if the text is not a unit. */
+static int prefix_length(const char *text, size_t length) {
+    length = without_exponent(text, length);
+    if (length == 0) return -1;
+    if (is_listed(prefixed, text, length, 0) || is_listed(symbols, text, length, 0) || name_length(text, length) > 0) return 0;
+    for (size_t prefix = 1; prefix <= 2 && prefix < length; prefix++)
+        if (is_listed(prefixes, text, prefix, 0) && is_listed(prefixed, text + prefix, length - prefix, 0)) return (int)prefix;
+    return length == 2 && memcmp(text, "Nm", 2) == 0 ? 0 : -1;
+}
+
+static int separates_units(char c) { return c == '/' || c == '*' || c == ' '; }
 
 int st_is_unit_symbol(const char *text, size_t length) {
     enum { LONGEST = 24 };
     size_t start = 0;
     if (length > LONGEST) return 0;
     for (size_t at = 0; at <= length; at++) {
-        if (at < length && text[at] != '/' && text[at] != '*' && text[at] != ' ') continue;
-        if (!is_single_unit(text + start, at - start)) return 0;
+        if (at < length && !separates_units(text[at])) continue;
+        if (prefix_length(text + start, at - start) < 0) return 0;
         start = at + 1;
     }
     return 1;
+}
+
+size_t st_unit_prefix_length(const char *text, size_t length) {
+    size_t first = 0;
+    while (first < length && !separates_units(text[first])) first++;
+    const int prefix = prefix_length(text, first);
+    return prefix > 0 ? (size_t)prefix : 0;
+}
+
+int st_is_same_symbol(const char *text, size_t length, const char *other, size_t other_length) {
+    if (length == other_length && memcmp(text, other, length) == 0) return 1;
+    const size_t name = name_length(text, length);
+    return name > 0 && name == name_length(other, other_length) && strncasecmp(text, other, name) == 0;
 }

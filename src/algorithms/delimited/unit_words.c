@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* unit_words.c - recognizes a unit or a time zone in a separate word. A word is a unit if "1" followed by it is a size or a duration. */
+/* unit_words.c - see unit_words.h. A word is a size or a duration if "1" followed by it is one. */
 #include "delimited/unit_words.h"
 
 #include <string.h>
@@ -7,6 +7,9 @@
 #include "delimited/date_fields.h"
 #include "delimited/durations.h"
 #include "delimited/size_units.h"
+#include "delimited/unit_symbols.h"
+
+enum { ONE_BYTES = 1 + ST_NEXT_UNIT_BYTES + ST_CELL_SLACK };
 
 st_plain_field st_next_word(const char *at, const char *end) {
     while (at < end && (*at == ' ' || *at == '\t')) at++;
@@ -16,24 +19,90 @@ st_plain_field st_next_word(const char *at, const char *end) {
     return (st_plain_field){.text = at, .length = (size_t)(stop - at)};
 }
 
-double st_unit_factor(int32_t cells, const st_plain_field *word) {
-    enum { LONGEST = 14 };
-    char one[1 + LONGEST + ST_CELL_SLACK] = "1";
-    double factor;
-    uint32_t rest;
-    if (word->length == 0 || word->length > LONGEST) return 0;
-    for (size_t i = 0; i < word->length; i++)
-        if ((unsigned char)word->text[i] < 'A') return 0; /* a digit or a mark */
-    memcpy(one + 1, word->text, word->length);
-    if (cells != ST_CELLS_UNITS && st_duration_read(one, 1 + word->length, '.', 0, &factor)) return -factor;
-    if (st_units_read(one, 1 + word->length, '.', &factor, &rest)) return factor;
-    return st_duration_read(one, 1 + word->length, '.', 0, &factor) ? -factor : 0;
+/* Writes "1" and the word to `one`, which must be zeroed. Returns its length, or 0 if the word is too long, or has digits or marks. */
+static size_t write_one(st_plain_field word, char one[ONE_BYTES]) {
+    if (word.length == 0 || word.length >= ST_NEXT_UNIT_BYTES) return 0;
+    for (size_t i = 0; i < word.length; i++)
+        if ((unsigned char)word.text[i] < 'A' && word.text[i] != '/') return 0;
+    one[0] = '1';
+    memcpy(one + 1, word.text, word.length);
+    return 1 + word.length;
 }
 
-const char *st_unit_end(int32_t cells, const char *stop, const char *end) {
-    const st_plain_field word = st_next_word(stop, end);
-    const double factor = word.text == stop + 1 && *stop == ' ' ? st_unit_factor(cells, &word) : 0;
-    return (cells == ST_CELLS_UNITS ? factor > 0 : factor < 0) ? word.text + word.length : stop;
+double st_unit_seconds(st_plain_field word) {
+    char one[ONE_BYTES] = "";
+    double seconds;
+    const size_t length = write_one(word, one);
+    return length > 0 && st_duration_read(one, length, '.', 0, &seconds) ? seconds : 0;
+}
+
+double st_unit_bytes(st_plain_field word) {
+    char one[ONE_BYTES] = "";
+    double bytes;
+    uint32_t rest;
+    const size_t length = write_one(word, one);
+    return length > 0 && st_units_read(one, length, '.', ST_SIZE_BYTES, &bytes, &rest) ? bytes : 0;
+}
+
+static int is_symbol(st_plain_field word) { return word.length < ST_NEXT_UNIT_BYTES && st_is_unit_symbol(word.text, word.length); }
+
+static int is_unit(st_plain_field word) { return st_unit_bytes(word) != 0 || st_unit_seconds(word) != 0 || is_symbol(word); }
+
+static int is_same_word(st_plain_field word, st_plain_field other) {
+    return word.length == other.length && memcmp(word.text, other.text, word.length) == 0;
+}
+
+static st_plain_field without_prefix(st_plain_field symbol) {
+    const size_t prefix = st_unit_prefix_length(symbol.text, symbol.length);
+    return (st_plain_field){.text = symbol.text + prefix, .length = symbol.length - prefix};
+}
+
+unsigned st_units_shared_kinds(st_plain_field word, st_plain_field other) {
+    unsigned kinds = 0;
+    if (st_unit_seconds(word) != 0 && st_unit_seconds(other) != 0) kinds |= ST_UNIT_DURATION;
+    if (st_unit_bytes(word) != 0 && st_unit_bytes(other) != 0) kinds |= ST_UNIT_SIZE;
+    if (!is_symbol(word) || !is_symbol(other)) return kinds;
+
+    const st_plain_field base = without_prefix(word), other_base = without_prefix(other);
+    return st_is_same_symbol(base.text, base.length, other_base.text, other_base.length) ? kinds | ST_UNIT_SYMBOL : kinds;
+}
+
+int st_units_are_equal(st_plain_field word, st_plain_field other) {
+    if (is_same_word(word, other)) return 1;
+    const double seconds = st_unit_seconds(word), bytes = st_unit_bytes(word);
+    if (seconds != 0) return seconds == st_unit_seconds(other);
+    if (bytes != 0) return bytes == st_unit_bytes(other);
+    return st_is_same_symbol(word.text, word.length, other.text, other.length);
+}
+
+static int is_capital(char c) { return c >= 'A' && c <= 'Z'; }
+
+/* Whether a unit may as well be a code, such as M for male, or GB and US for countries. */
+static int may_be_code(st_plain_field unit) {
+    return unit.length == 1 || (unit.length == 2 && is_capital(unit.text[0]) && is_capital(unit.text[1]));
+}
+
+const char *st_unit_end(const st_dialect *dialect, const char *stop, const char *end) {
+    const st_plain_field word = st_next_word(stop, end), first = st_next_unit(dialect);
+    if (!st_is_digit(stop[-1]) || word.length == 0) return stop;
+    if (is_same_word(word, first)) return dialect->is_unit_implied ? stop : word.text + word.length;
+    if (!is_unit(word) || (dialect->is_unit_implied && st_units_are_equal(word, first))) return stop;
+
+    /* If F follows 100 lines of M, they are labels. */
+    if (may_be_code(first) && st_units_shared_kinds(word, first) == 0) return stop;
+    return word.text + word.length;
+}
+
+int st_read_in_implied_unit(const st_dialect *dialect, const char *cell, size_t length, double *value) {
+    const double seconds = st_unit_seconds(st_next_unit(dialect));
+    if (!dialect->is_unit_implied || seconds == 0 || dialect->cells.measure == 'm') return 0; /* the options say that m is meters */
+
+    /* A power of ten is applied while parsing, which rounds only once. */
+    int scale = 0;
+    const int is_scaled = st_duration_scale(dialect->next_unit, &scale);
+    if (!st_duration_read(cell, length, dialect->cells.decimal, scale, value)) return 0;
+    if (!is_scaled) *value /= seconds;
+    return 1;
 }
 
 int st_is_zone(const st_plain_field *word) {

@@ -1,27 +1,50 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* unit_words.h - words after a number or a time that give its unit or time zone: 900 ms, 2 GB, 09:00:00 CEST. */
+/*
+ * unit_words.h - words after a number or a time that give its unit or time zone: 900 ms, 2 GB, 09:00:00 CEST.
+ *
+ * If the words after the ranked numbers of the first lines are units of one kind, the first of them is dialect->next_unit. A number and its
+ * unit are then one cell, as in CSV. But if that unit is implied, the numbers that have it are read without it, and only a number with
+ * another unit is joined with its word:
+ *
+ *     a 900 ms    a 900 min    a 900 KB    a 900 mV
+ *     b 2 s       ...          b 2 GB      b 2 V
+ *                 z 2 h
+ *     joined      converted    an error    an error
+ */
 #ifndef ST_DELIMITED_UNIT_WORDS_H
 #define ST_DELIMITED_UNIT_WORDS_H
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "delimited/scalar_records.h"
 
 /* Returns the first word of [at, end) without trailing punctuation, or an empty field if there is none. */
 st_plain_field st_next_word(const char *at, const char *end);
 
-/*
- * Returns the value of the unit that `word` names: its bytes for a size, or minus its seconds for a duration. Returns 0 if the word is not
- * a unit. A word that can be both, such as m, is a size only if `cells` is ST_CELLS_UNITS.
- */
-double st_unit_factor(int32_t cells, const st_plain_field *word);
+/* The kinds of unit, as bits, because a word such as m is of all three. A symbol is one of unit_symbols.h. */
+enum { ST_UNIT_DURATION = 1, ST_UNIT_SIZE = 2, ST_UNIT_SYMBOL = 4 };
 
-/*
- * Returns the end of the unit that follows a number after one space. The unit must be a size for ST_CELLS_UNITS, and otherwise a duration.
- * If there is no such unit, returns `stop`, which is the end of the number.
- */
-const char *st_unit_end(int32_t cells, const char *stop, const char *end);
+/* These return the seconds or the bytes in the unit that a word names, or 0 if it is no unit of that kind. */
+double st_unit_seconds(st_plain_field word);
+double st_unit_bytes(st_plain_field word);
+
+/* Returns the kinds of unit that both words are. Symbols must also differ only in their prefixes, as mV and V do. */
+unsigned st_units_shared_kinds(st_plain_field word, st_plain_field other);
+
+/* Whether two words are the same unit, as sec and seconds are. */
+int st_units_are_equal(st_plain_field word, st_plain_field other);
+
+static inline st_plain_field st_next_unit(const st_dialect *dialect) {
+    return (st_plain_field){.text = dialect->next_unit, .length = strlen(dialect->next_unit)};
+}
+
+/* Returns the end of the cell of a ranked word that ends at `stop`, in a record that ends at `end`. That is `stop`, or its unit's end. */
+const char *st_unit_end(const st_dialect *dialect, const char *stop, const char *end);
+
+/* Parses a duration, and converts it to the implied unit. Returns 0 unless both are durations. */
+int st_read_in_implied_unit(const st_dialect *dialect, const char *cell, size_t length, double *value);
 
 /* Whether a word may name a time zone other than UTC. */
 int st_is_zone(const st_plain_field *word);

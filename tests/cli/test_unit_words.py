@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""The word after a number is its unit if those of all first lines are units of one kind. A line with another is read like a CSV cell."""
+
+import pytest
+from cli_program import error, run
+
+MANY = 150  # more lines than detection reads
+IPERF = """[  5]   0.00-1.00   sec   112 MBytes   941 Mbits/sec
+[  5]   1.00-2.00   sec  1.25 GBytes  1.05 Gbits/sec
+[  5]   2.00-3.00   sec   120 KBytes   980 Kbits/sec
+[  5]   3.00-4.00   sec  0.00 Bytes  0.00 bits/sec
+"""
+ALIGNED = "name     x      unit\nan a      900   {}\nbob         2   {}\n"
+
+
+def largest(text, *options):
+    done = run("quantile", "-p", "max", *options, input=text, check=0)
+    return done.out.split()[-1], done.err
+
+
+@pytest.mark.parametrize(
+    "text, options, wanted, unit",
+    [
+        ("a 900 ms\nb 2 s\n", ["-c", -2], "2", "seconds"),
+        ("name time unit\na 900 ms\nb 2 s\n", ["-c", "time"], "2", "seconds"),
+        ("a 900  ms\nb   2  s\nc 0 errors\n", ["-c", 2], "2", "seconds"),
+        (ALIGNED.format("ms", "s"), ["-c", "x"], "2", "seconds"),
+        ("a 900 s x\nb 2 h y\n", ["-c", 2], "7200", "seconds"),
+        ("a 9 min\nb 2 min\nc 1 h late\n", ["-c", 2], "3600", "seconds"),
+        ("a 5ms x\nb 9ms x\nc 2 min y\n", ["-c", 2], "120", "seconds"),
+        ("a 900 min x\n" * MANY + "b 2 days y\n", ["-c", 2], "2880", "min"),
+        ("a 9 msec x\n" * MANY + "b 0.3 s y\n", ["-c", 2], "300", "msec"),
+    ],
+    ids=range(9),
+)
+def test_durations_are_converted(text, options, wanted, unit):
+    value, notes = largest(text, *options)
+    assert value == wanted and f"the answer is in {unit}," in notes
+
+
+@pytest.mark.parametrize(
+    "text, column, wanted",
+    [
+        (IPERF, 7, "1050000000"),
+        (IPERF, -2, "1050000000"),
+        (IPERF, 5, str(5 << 28)),
+        ("a 900 K\nb 2 G\n", 2, str(2 << 30)),
+        ("a 900 KB\nb 2 GB ok\nc 1 KB\n", 2, "2000000000"),
+        ("a 900 kB/s\n" * MANY + "b 16 Mbps\n", 2, "2000000"),
+        ("a 900 Mb/s\nb 200 MBps\n", 2, "1600000000"),
+        (ALIGNED.format("KiB/s", "MiB/s"), "x", str(2 << 20)),
+        ("name,x\na,941 Mbps\nb,1.05 Gbps\n", "x", "1050000000"),
+        ("a=1 x=941 Mbps\na=2 x=1.05 Gbps\n", "x", "1050000000"),
+    ],
+    ids=range(10),
+)
+def test_sizes_and_rates_need_the_option(text, column, wanted):
+    assert "--units compares sizes" in error("quantile", "-q", "-c", column, input=text, status=1)
+    assert largest(text, "-c", column, "--units") == (wanted, "")
+
+
+@pytest.mark.parametrize("first, other", [("mV", "V"), ("g", "kg"), ("m", "km"), ("hPa", "Pa"), ("mg/l", "g/l")])
+@pytest.mark.parametrize("count", [1, MANY])
+def test_other_units_must_be_converted(first, other, count):
+    text = f"a 900 {first}\n" * count + f"b 2 {other}\n"
+    for options in ([], ["--missing", "any"]):
+        message = error("quantile", "-c", 2, *options, input=text, status=1)
+        assert f'line {count + 1}, field 2: "2 {other}" is in a different unit' in message
+
+
+def test_a_later_unit_of_another_kind():
+    assert "convert them" in error("quantile", "-c", 2, input="a 900 mV\n" * MANY + "b 2 mA\n", status=1)
+    assert "convert them" in error("quantile", "-c", 2, "--m-suffix", "meters", input="a 900 m\n" * MANY + "b 2 h\n", status=1)
+
+
+@pytest.mark.parametrize(
+    "first, other",
+    [("KB", "kB"), ("mV", "mV"), ("m", "m"), ("day", "days"), ("Volts", "volt"), ("M", "F"), ("A", "C"), ("GB", "US"), ("MA", "NY")],
+)
+@pytest.mark.parametrize("count", [1, MANY])
+def test_one_unit_and_labels_change_nothing(first, other, count):
+    assert largest(f"a 2048.5 {first} x\n" * count + f"b 20 {other} y\n", "-c", 2) == ("2048.5", "")
+
+
+@pytest.mark.parametrize(
+    "text, options",
+    [
+        ("a 900 mV\n" * MANY + "b 0 V\n", ["-c", 2]),
+        ("part,value,unit\na,900,mg\nb,2,kg\n", ["-c", "value"]),
+        ("a 900 s\nb 2 m\nc 1 l\n", ["-c", 2]),
+        ("a 900\nb 5\nc 4\nd 2 h\ne 3 min\n", ["-c", 2]),
+        ("a=1 x=900 bytes\na=2 x=2 bytes\n", ["-c", "x"]),
+    ],
+    ids=["zero", "csv", "labels", "few words", "logfmt"],
+)
+def test_numbers_that_are_read_as_they_are(text, options):
+    assert largest(text, *options) == ("900", "")
+
+
+def test_a_number_with_a_unit_is_no_year():
+    assert largest("a 2048 KB\nb 512 KB\n", "-c", 2) == ("2048", "")
+
+
+@pytest.mark.parametrize("first, other", [("ms", "s"), ("KB", "GB"), ("MA", "GA")])
+def test_options_that_make_the_word_a_label(first, other):
+    counts, table = f"    900 {first}\n     20 {other}\n", f"a 900 {first}\nb 20 {other}\n"
+    for column, shown in ((1, 2), (-2, -1), (1, -1)):
+        assert run("topk", "-k", 1, "-c", column, "--show", shown, input=counts, check=0).out == f"0\t0\t{first}\t900\n"
+    for column in (2, -2):
+        assert run("quantile", "-p", 50, "-c", column, "--by", 3, input=table, check=0).out == f"{first}\t900\n{other}\t20\n"
+    assert "900" not in run("topk", "-k", 1, "-c", 2, "--show", 3, input=table).out
+
+
+def test_files_share_their_unit(tmp_path):
+    for unit in ("min", "h", "KB", "GB", "Mbps", "MBps"):
+        (tmp_path / unit).write_text(f"a 8 {unit} x\nb 16 {unit} y\n")
+    command = "quantile", "-q", "-p", "max", "-c", 2
+    assert run(*command, "min", "h", cwd=tmp_path, check=0).out == "960\n"
+    assert "--units" in error(*command, "KB", "GB", cwd=tmp_path, status=1)
+    assert run(*command, "--units", "Mbps", "MBps", cwd=tmp_path, check=0).out == "128000000\n"
+    assert run(*command, "--units", "KB", "Mbps", cwd=tmp_path, check=0).out == "2000000\n"
