@@ -307,9 +307,9 @@ def test_a_single_year_above_an_empty_cell_is_a_record():
     assert ranked("Oslo  2020\nRome      \nBern  1999\nRiga  1980\n", 2, 1)[0][0] == (2020, "Oslo")
 
 
-def test_a_pivot_table_with_unsorted_numbers_for_names_gets_a_note():
+def test_a_pivot_table_with_unsorted_numbers_for_names_needs_an_option():
     text = "year  2024  2023\nshop            \nx       10    20\ny       30    40\n"
-    assert "line 1 was taken as a record; --header yes" in ranked(text, 3, 1)[1]
+    assert "2023 may be the name of its column" in run("topk", "-c", 3, input=text, check=1).err
     assert ranked(text, 3, 1, "--header", "yes")[0] == [(40, "y"), (20, "x")]
 
 

@@ -174,7 +174,7 @@ def test_spaces_may_separate_thousands(space):
         ("USA,331\nCAN,138\n", ["--column", -1, *DECIMAL]),
         ("EUR,897\nEUR,198\n", ["--column", -1, *DECIMAL]),
         ('"Weight, kg",count\n70,120\n80,135\n', ["--column", 1, *DECIMAL]),
-        ("FY 2023,2024\n1,500\n2,750\n", ["--column", -1, *DECIMAL]),
+        ("FY 2023,2024\n1,500\n2,750\n", ["--column", 2024, *DECIMAL]),
         ("1,5,ann\n2,7,bob\n", ["--column", 1, *DECIMAL]),
         ("a1,5\na2,7\n", ["--column", -1, *DECIMAL]),
         ("a,b\n1,5\n2\n3,7\n", ["--column", 1, *DECIMAL]),

@@ -34,8 +34,6 @@ static int is_name(int kind) { return kind == ST_LOOKS_NAME || kind == ST_LOOKS_
 
 static int is_letter(char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (unsigned char)c >= 0x80; }
 
-static int is_year(double number) { return number >= 1800 && number <= 2200 && trunc(number) == number; }
-
 static double read_number(const st_dialect *dialect, const st_plain_field *field) {
     double value = 0.5; /* the result for a number that cannot be parsed yet, such as 1,5; it counts as a fraction, and not as a year */
     uint32_t rest;
@@ -93,7 +91,7 @@ static void read_below(const st_dialect *dialect, const st_first_lines *lines, c
             columns[i].kinds[kind]++;
             if (kind != ST_LOOKS_NUMBER) continue;
             const double number = read_number(dialect, &field);
-            if (is_year(number)) columns[i].years++;
+            if (st_is_year(number)) columns[i].years++;
             if (trunc(number) != number) columns[i].fractions++;
         }
     }
@@ -128,7 +126,7 @@ static int has_series(const line_1 *line, const column_counts *columns) {
         if (count > 0 && (number - last != step || (step != 1 && step != -1))) return 0;
         last = number;
         count++;
-        years += is_year(number);
+        years += st_is_year(number);
         others += 2 * columns[i].years < columns[i].kinds[ST_LOOKS_NUMBER];
         fractions += 2 * columns[i].fractions > columns[i].kinds[ST_LOOKS_NUMBER];
     }
@@ -155,17 +153,6 @@ static int column_vote(int kind, const column_counts *below, int is_series) {
     return (kind == ST_LOOKS_NUMBER || kind == ST_LOOKS_SIZE) && 2 * (numbers + sizes) > all ? -1 : 0;
 }
 
-/* Whether line 1 has numbers, and each of them is a year above numbers that are not years, as in "country,2021". It may be a header. */
-static int has_lone_year(const line_1 *line, const column_counts *columns) {
-    int found = 0;
-    for (int i = 0; i < sampled_fields(line); i++) {
-        if (line->kinds[i] != ST_LOOKS_NUMBER) continue;
-        if (!is_year(line->numbers[i]) || columns[i].years > 0 || columns[i].kinds[ST_LOOKS_NUMBER] == 0) return 0;
-        found = 1;
-    }
-    return found;
-}
-
 /*
  * Whether the ranked field of line 1 is a number that must be data, and not a name. A number may be a name if it is part of a sequence of
  * names (is_series), or if it is a year above numbers that are not years. is_word says that the position counts words from the end of each
@@ -175,7 +162,7 @@ static int is_ranked_number(const line_1 *line, const column_counts *columns, in
     if (ranked < 0 || ranked >= sampled_fields(line) || is_series) return 0;
     const int kind = line->kinds[ranked], numbers = is_word || columns[ranked].kinds[ST_LOOKS_NUMBER] > 0;
     if (kind != ST_LOOKS_NUMBER) return is_word && (kind == ST_LOOKS_SIZE || kind == ST_LOOKS_MEASURED);
-    return !is_year(line->numbers[ranked]) || !numbers || (!is_word && columns[ranked].years > 0);
+    return !st_is_year(line->numbers[ranked]) || !numbers || (!is_word && columns[ranked].years > 0);
 }
 
 /* Whether the ranked field of line 1 has a unit, as cells below it do, or is a duration such as 12h and the line's only field. */
@@ -243,7 +230,7 @@ static int decide(const st_delimited_options *options, const st_first_lines *lin
     /* A duration such as 12h can be a column name in a delimited table, but in whitespace-delimited text it may well be a log's value. */
     const int may_be_log = dialect->delimiter == ' ' && ranked >= 0 && ranked < sampled_fields(&line) && line.durations[ranked];
     const int may_be_record = (words == 0 && !is_series) || may_be_log || is_unnamed_series(&line, columns);
-    if ((for_header > 0 && against > 0) || (has_header ? may_be_record : has_lone_year(&line, columns)))
+    if ((for_header > 0 && against > 0) || (has_header && may_be_record))
         st_dialect_note(dialect, "line %lld was taken as %s; options.header %s takes it as %s", (long long)lines->records[0].line,
                         has_header ? "the header" : "a record", has_header ? "no" : "yes", has_header ? "a record" : "the header");
     return has_header;

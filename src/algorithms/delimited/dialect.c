@@ -530,6 +530,7 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     /* Warn if another way of splitting the lines would select different numbers. */
     if (status == ST_OK) st_position_check(options, &lines, dialect);
     if (status == ST_OK) status = st_edges_check(options, file, &lines, dialect);
+    if (status == ST_OK) status = st_year_heading_check(options, file, &lines, dialect);
 
     /* Detection parsed the cells as numbers (st_cell_rules_of), so restore a text type that the options asked for. */
     if (!st_cells_are_numbers(options->cells)) dialect->cells.cells = options->cells;

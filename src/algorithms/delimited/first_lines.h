@@ -216,6 +216,12 @@ void st_whitespace_try(const st_delimited_options *options, const st_plain_text 
  */
 void st_header_find(const st_delimited_options *options, const st_first_lines *lines, int is_named, st_dialect *dialect);
 
+static inline int st_is_year(double number) { return number >= 1800 && number <= 2200 && (int)number == number; }
+
+/* Returns ST_E_FORMAT if the first number of the ranked column may be a year that names it (see year_headings.c). Call this last. */
+st_status st_year_heading_check(const st_delimited_options *options, const char *file, const st_first_lines *lines,
+                                const st_dialect *dialect);
+
 /*
  * If `text` starts with a preamble, such as an instrument's settings, advances it to the header and returns 1. Without a header, it is
  * advanced to the first line of data. Otherwise returns 0, and adds a note if the leading lines might be a preamble.
