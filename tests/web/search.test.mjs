@@ -163,3 +163,14 @@ test('narrow vectors give the results of their float32 values', async () => {
         }
     }
 });
+
+test('a Map or an object is no filter and no list of ids', async () => {
+    const vectors = [[1, 0], [0, 1]], st = await load(), index = await st.index(vectors, { ids: ['secret', 'memo'] });
+    for (const flags of [new Map([['secret', false]]), new Map(), { secret: false }]) {
+        const calls = [() => index.search([1, 0], 1, { search: flags }), () => index.search([1, 0], 1, { leaveOut: flags }),
+            () => index.filter(flags), () => index.remove(flags), () => index.add([[1, 1]], { ids: flags })];
+        for (const call of calls) assert.throws(call, { name: 'TypeError', message: /is a Map or an object/ });
+        await assert.rejects(st.index(vectors, { ids: flags }), /is a Map or an object/);
+    }
+    assert.deepEqual(index.search([1, 0], 1, { search: new Map([['memo', true]]).keys() }).ids, ['memo']);
+});

@@ -14,8 +14,17 @@ const PIECE_BYTES = 1 << 25;
 /** The state of each result of Index.filter. */
 const filterStates = new WeakMap();
 
+/** Whether a value is a Map, of any realm, or a plain object. */
+function isMapping(value) {
+    const tag = Object.prototype.toString.call(value);
+    return tag === '[object Map]' || (tag === '[object Object]' && !value[Symbol.iterator]);
+}
+
 /** Validates one id or an iterable of them. `data` has their int64 values, or their NUL-terminated UTF-8. */
 function idsOf(given, argument, skipsNull = false) {
+    if (isMapping(given)) {
+        throw new TypeError(`${argument}: is a Map or an object, whose values would be ignored; give an array of the ids that you mean, such as its keys`);
+    }
     let list = [given];
     if (typeof given === 'object' && given?.[Symbol.iterator]) list = skipsNull ? [...given].filter((id) => id !== null) : Array.from(given);
     const isText = typeof list[0] === 'string';

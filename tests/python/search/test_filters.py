@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Every function with `search` or `leave_out` reads them alike, and gives the result of masking all scores."""
+import types
+
 import numpy as np
 import pytest
 
@@ -218,3 +220,17 @@ def test_a_filtered_product_of_tensors_has_the_gradient_of_its_results():
     ours, theirs = (st.autograd.grad(each.square().sum(), (x, weights, bias)) for each in (values[indices >= 0], whole[st.tensor(allowed)]))
     for found, wanted in zip(ours, theirs, strict=True):
         np.testing.assert_allclose(found.numpy(), wanted.numpy(), 1e-5)
+
+
+@pytest.mark.parametrize("mapping", [dict, types.MappingProxyType])
+def test_a_dict_is_no_filter_and_no_list_of_ids(mapping):
+    index, flags = st.Index(ITEMS), mapping({0: False, 1: True})
+    calls = [lambda: index.search(USERS, 1, search=flags), lambda: index.search(USERS, 1, leave_out=[flags] * 4),
+             lambda: index.within(USERS, 1, leave_out=flags), lambda: index.filter(flags), lambda: index.remove(flags),
+             lambda: index.contains(flags), lambda: index.add(USERS[:2], flags, replace=True), lambda: st.Index(USERS[:2], ids=flags)]
+    for call in calls:
+        with pytest.raises(TypeError, match="is a dict"):
+            call()
+    with pytest.raises(TypeError):
+        st.nearest(USERS, ITEMS, 1, search=flags)
+    assert len(index) == 40 and sorted(index.search(USERS[0], 2, search=flags.keys()).ids) == [0, 1]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import array
 import operator
+from collections.abc import Mapping
 
 from .. import _engine
 from .._core.untracked import untracked_array
@@ -34,6 +35,9 @@ def read_ids(given: Any, name: str, skips_none: bool = False) -> Any:
     """Convert ids to a list of str or an int64 buffer. A single id counts as a list of one. skips_none drops None padding."""
     if isinstance(given, (bytes, bytearray)):
         raise TypeError(f"{name}: bytes are not ids; decode them to text, or give a list of integers")
+    if isinstance(given, Mapping):
+        raise TypeError(f"{name}: is a dict, whose values would be ignored; give a list of the ids that you mean, such as its keys(), or "
+                        "in a search one list for each query")
     if is_sparse(given):
         raise TypeError(f"{name}: is a sparse matrix; give a list of ids")
     kind = getattr(getattr(given, "dtype", None), "kind", None)
