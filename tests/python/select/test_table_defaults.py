@@ -276,6 +276,24 @@ def test_dask_gives_the_results_of_pandas(s):
     np.testing.assert_array_equal(st.dask.median(array).compute(), np.median(s))
 
 
+@pytest.mark.parametrize("kind", ["pandas", "polars", "pyarrow", "xarray"])
+def test_a_list_of_columns_has_their_rule_for_missing_values(kind):
+    convert = {"pandas": pd.Series, "polars": lambda s: need("polars").Series(s.to_numpy(), nan_to_null=True),
+               "pyarrow": lambda s: need("pyarrow").array(s), "xarray": lambda s: need("xarray").DataArray(s.to_numpy())}[kind]
+    frame = pd.DataFrame({"a": WHOLE[::-1].to_numpy(), "b": WITH_NULLS, "c": WHOLE + 1})
+    columns = [convert(frame[name]) for name in frame]
+    assert st.topk(columns, 1, dim=0).values[0].tolist() == frame.max(axis=1).tolist()
+    assert st.median(tuple(columns), dim=0).tolist() == st.median([columns], dim=1)[0].tolist() == frame.median(axis=1).tolist()
+    assert st.mad(columns, dim=0).tolist() == st.mad(frame, dim=1).tolist()
+    assert np.isnan(st.median(columns, dim=0, nan="propagate")[0])
+
+
+def test_a_list_with_other_items_has_the_rule_of_arrays():
+    for items in ([WITH_NULLS, WHOLE.to_numpy()], [WHOLE.tolist(), WITH_NULLS]):
+        assert np.isnan(st.median(items, dim=0)[0])
+    assert np.isnat(st.median([pd.Timestamp("2020"), pd.NaT, pd.Timestamp("2021")]))
+
+
 def test_arrays_and_lists_keep_their_nan():
     for x in (WITH_NULLS.to_numpy(), WITH_NULLS.tolist()):
         assert np.isnan([st.median(x), st.mad(x), st.stream_quantile([x], 0.5), sketched(x)[0], in_two_passes(x), *st.rankdata(x)]).all()

@@ -41,19 +41,19 @@ def _struct_test(cls: type, kind: str) -> tuple[str, type] | None:
 
 
 def defaults_of(cls: type) -> tuple[object, ...]:
-    """Return `nan` for each use, the median's `method` or None if a list's items decide it, and whether to call checked_frame.
+    """Return `nan` for each use, the median's `method`, whether a list's items decide these, and whether to call checked_frame.
 
     The last is a bool, or the result of _struct_test, because a column of structs is read as a frame of its fields.
     """
     kind = kinds.kind_of(cls)
     if kind in ("lists", "adapter"):
-        return *_FOR_ARRAYS, None if kind == "lists" else "linear", False
+        return *_FOR_ARRAYS, "linear", kind == "lists", False
 
     may_be_frame = _may_be_frame(cls, kind)
     is_column = kind in ("pandas_inputs", "polars_inputs", "arrow_inputs", "xarray_inputs") or hasattr(cls, "to_dask_array")
     is_table = is_column or (may_be_frame and kind != "astropy_inputs")  # astropy's columns are arrays, which have masks instead
     method = "lower" if kinds.tensor_package(cls) else "linear"
-    return *(_FOR_TABLES if is_table else _FOR_ARRAYS), method, may_be_frame or _struct_test(cls, kind) or False
+    return *(_FOR_TABLES if is_table else _FOR_ARRAYS), method, False, may_be_frame or _struct_test(cls, kind) or False
 
 
 def _column_count(x: Any) -> int | None:

@@ -7,7 +7,7 @@
 
 static const char home[] = "spiraltorch._inputs.table_defaults";
 
-enum { METHOD = ST_PY_MIDDLE + 1, MAY_BE_FRAME }; /* the fields of defaults_of that follow `nan` for each use */
+enum { METHOD = ST_PY_MIDDLE + 1, IS_LIST, MAY_BE_FRAME }; /* the fields of defaults_of that follow `nan` for each use */
 
 /* The cache keeps its types alive, so it is emptied when a program has created this many. */
 enum { MAX_TYPES = 256 };
@@ -34,11 +34,38 @@ static int may_be_frame(PyObject *x, PyObject *test) {
     return has_structs;
 }
 
-static PyObject *apply(st_py_state *state, PyObject *x, st_py_use use, int lacks_dim, PyObject **nan) {
+/* Whether x has the defaults of arrays, by a test that needs no look-up. */
+static int is_plain(const st_py_state *state, PyObject *x) {
+    return Py_TYPE(x) == state->numpy.type || PyFloat_CheckExact(x) || PyLong_CheckExact(x);
+}
+
+/*
+ * Returns a field of defaults_of, borrowed, or NULL with an exception. A list has the default of its items if they agree, and otherwise
+ * that of arrays. There is only one other. `depth` ends the descent into a list that contains itself.
+ */
+static PyObject *find_default(st_py_state *state, PyObject *x, int field, int depth) {
     PyObject *defaults = defaults_of(state, x);
     if (defaults == NULL) return NULL;
-    if (*nan == NULL) *nan = PyTuple_GetItem(defaults, use);
-    const int needs_check = lacks_dim ? may_be_frame(x, PyTuple_GetItem(defaults, MAY_BE_FRAME)) : 0;
+    PyObject *const own = PyTuple_GetItem(defaults, field), *found = own;
+    if (PyTuple_GetItem(defaults, IS_LIST) != Py_True || depth > ST_PY_MOST_DIMS) return own;
+
+    const Py_ssize_t count = PySequence_Size(x);
+    for (Py_ssize_t i = 0; i < count; i++) {
+        PyObject *item = PySequence_GetItem(x, i);
+        if (item == NULL) return NULL;
+        found = is_plain(state, item) ? own : find_default(state, item, field, depth + 1);
+        Py_DECREF(item);
+        if (found == NULL || PyUnicode_Compare(found, own) == 0) return found;
+    }
+    return count < 0 ? NULL : found;
+}
+
+static PyObject *apply(st_py_state *state, PyObject *x, st_py_use use, int lacks_dim, PyObject **nan) {
+    if (*nan == NULL && (*nan = find_default(state, x, (int)use, 0)) == NULL) return NULL;
+    if (!lacks_dim) return Py_NewRef(x);
+
+    PyObject *defaults = defaults_of(state, x);
+    const int needs_check = defaults == NULL ? -1 : may_be_frame(x, PyTuple_GetItem(defaults, MAY_BE_FRAME));
     if (needs_check <= 0) return needs_check < 0 ? NULL : Py_NewRef(x);
     return st_py_call_with(home, "checked_frame", "(Oi)", x, (int)use);
 }
@@ -49,28 +76,13 @@ PyObject *st_py_apply_defaults(st_py_state *state, PyObject *x, st_py_use use, i
     return is_array || (*nan != NULL && !lacks_dim) ? Py_NewRef(x) : apply(state, x, use, lacks_dim, nan);
 }
 
-/* A list has the method of its items if they agree. `depth` ends the descent into a list that contains itself. */
-static int find_method(st_py_state *state, PyObject *x, int depth, PyObject **method) {
+int st_py_median_method(st_py_state *state, PyObject *x, PyObject **method) {
     *method = NULL;
-    if (Py_TYPE(x) == state->numpy.type || PyFloat_CheckExact(x) || PyLong_CheckExact(x) || depth > ST_PY_MOST_DIMS) return 0;
-    PyObject *defaults = defaults_of(state, x);
-    if (defaults == NULL) return -1;
-    PyObject *own = PyTuple_GetItem(defaults, METHOD);
-    if (own != Py_None) {
-        if (PyUnicode_CompareWithASCIIString(own, "linear") != 0) *method = own;
-        return 0;
-    }
-    const Py_ssize_t count = PySequence_Size(x);
-    for (Py_ssize_t i = 0; i < count; i++) {
-        PyObject *item = PySequence_GetItem(x, i);
-        const int status = item == NULL ? -1 : find_method(state, item, depth + 1, method);
-        Py_XDECREF(item);
-        if (status < 0 || *method == NULL) return status;
-    }
-    return count < 0 ? -1 : 0;
+    if (is_plain(state, x)) return 0;
+    PyObject *found = find_default(state, x, METHOD, 0);
+    if (found != NULL && PyUnicode_CompareWithASCIIString(found, "linear") != 0) *method = found;
+    return found == NULL ? -1 : 0;
 }
-
-int st_py_median_method(st_py_state *state, PyObject *x, PyObject **method) { return find_method(state, x, 0, method); }
 
 static PyObject *apply_defaults(PyObject *module, PyObject *const *arguments, Py_ssize_t count) {
     enum { X, USE, LACKS_DIM, NAN_USE, COUNT };
