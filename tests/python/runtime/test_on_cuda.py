@@ -561,6 +561,15 @@ def test_merging_parts_that_lie_apart(driver, largest):
             st.merge(wrong, 2, largest)
 
 
+def test_plain_pairs_of_one_element_need_largest(driver):
+    parts = [st.topk(numpy.array([value], "f4"), 1) for value in (1, 50)]
+    there = [tuple(There(driver, each) for each in part) for part in parts]
+    with pytest.raises(ValueError, match="largest: is required"):
+        st.merge(there, 1, offsets=[0, 1])
+    check(driver, st.merge(there, 1, largest=False, offsets=[0, 1]), st.merge(parts, 1, largest=False, offsets=[0, 1]))
+    check(driver, st.merge([st.TopK(*pair) for pair in there], 1, offsets=[0, 1]), st.merge(parts, 1, offsets=[0, 1]))
+
+
 def test_merging_what_was_gathered_takes_one_launch(driver, monkeypatch):
     x = numpy.random.default_rng(9).standard_normal((3, 80)).astype(numpy.float32)
     values, indices = (There(driver, numpy.stack(each)) for each in zip(*(st.topk(part, 4) for part in numpy.split(x, 8, 1)), strict=True))

@@ -108,3 +108,25 @@ def test_a_nan_is_named():
         st.merge([(X, PLACES), (hole, PLACES + 3)], 1, nan="error")
     with pytest.raises(ValueError, match="nan: 'first'"):
         st.merge([(X, PLACES)], 1, nan="first")
+
+
+@pytest.mark.parametrize("convert", [numpy.array, numpy.ma.array, list, lambda x: numpy.array(x).astype("m8[s]")])
+@pytest.mark.parametrize("parts", [
+    [([1], [0]), ([50], [2])],
+    [([1], [0]), ([50], [2]), ([7], [-1])],
+    [([1, 0], [0, -1]), ([50, 0], [2, -1])],
+], ids=["one", "empty", "padded"])
+def test_plain_pairs_of_one_element_need_largest(parts, convert):
+    parts = [(convert(values), numpy.array(indices)) for values, indices in parts]
+    with pytest.raises(ValueError, match="largest: is required, because plain pairs of one element"):
+        st.merge(parts, 1)
+    assert st.merge(parts, 1, largest=False).indices.tolist() == [0]
+    assert st.merge(parts, 1, largest=True).indices.tolist() == [2]
+    assert st.merge(parts[:1], 1).indices.tolist() == [0]
+    assert st.merge([st.topk(convert([3, 4]), 1), parts[1]], 1).indices.tolist() == [2]
+    assert st.merge([(convert([4, 3]), numpy.array([5, 6])), parts[1]], 1).indices.tolist() == [2]
+
+
+def test_a_dict_is_no_list_of_offsets():
+    with pytest.raises(TypeError, match="offsets: is a dict"):
+        st.merge([(X, PLACES), (X, PLACES)], 1, offsets={0: 0, 1: 3})

@@ -76,7 +76,7 @@ def _as_gathered(seen: list[_DeviceView]) -> _Blocks | None:
     return _Blocks(seen[0].address, last - seen[0].address, distance // size) if fits else None
 
 
-def _merge(parts: list[Any], k: int, largest: bool, is_sorted: bool, nan: object, offsets: object) -> Any:
+def _merge(parts: list[Any], k: int, largest: bool | None, is_sorted: bool, nan: object, offsets: object) -> Any:
     """Merge on the GPU. Returns NotImplemented if the device is not available to the engine."""
     if not _is_on_gpu(parts[0][0]):
         raise ValueError("parts: some are on a GPU, and parts[0][0] is not; move all to one device")
@@ -87,6 +87,10 @@ def _merge(parts: list[Any], k: int, largest: bool, is_sorted: bool, nan: object
         raise ValueError("sorted: on a GPU the result is sorted, whatever the parts are; leave it out")
     seen, firsts = _read(parts, offsets, device)
     first, widths, used = seen[0][0], tuple(values.shape[-1] for values, _ in seen), [each for pair in seen for each in pair]
+    if largest is None and k > 0 and max(widths) == 1 < sum(widths) and not any(hasattr(pair, "_ascends") for pair in parts):
+        raise ValueError("largest: is required, because plain pairs of one element do not show their order; pass largest=False for the "
+                         "smallest, as for nearest and bottomk, or largest=True")
+    largest = largest is not False
     rows, size = math.prod(first.shape[:-1]), _SIZES[first.dtype]
     for stream in {each.stream for each in used}:
         if not pool.follow(first.device, first.stream, stream):

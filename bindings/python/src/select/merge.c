@@ -40,6 +40,7 @@ typedef struct merging {
     const int64_t **indices;
     int omits_nan;
     int lacks_largest, lacks_nan; /* the caller has left them out, so the parts must agree with their defaults */
+    int has_result;               /* a part is a result, such as a TopK, which remembers its order */
     int is_on_gpu;                /* 1 if importing an array failed because it is on a GPU */
 } merging;
 
@@ -90,6 +91,7 @@ static int read_pair(st_py_state *state, merging *made, int32_t number, PyObject
         PyErr_Format(PyExc_TypeError, "parts: item %d (%R) is not a (values, indices) pair", number, Py_TYPE(pair));
         return -1;
     }
+    made->has_result |= made->lacks_largest && PyObject_HasAttr(pair, ST_PY_INTERNED(state, _ascends));
     to->has_nan_last = made->lacks_nan && st_py_has_order_mark(pair, ST_PY_INTERNED(state, _has_nan_last));
     for (int which = VALUES; which < PAIR; which++) {
         char name[32];
@@ -250,11 +252,32 @@ static int may_have_nan(const merging *made) {
     return found;
 }
 
+/* Whether several parts have elements, and none has two in one row, so that they show no order. Padding is no element. */
+static int has_only_single_elements(const merging *made) {
+    int filled_parts = 0;
+    for (int32_t i = 0; i < made->request.parts; i++) {
+        const int64_t *indices = (const void *)data_of(&made->parts[i], INDICES), width = made->widths[i];
+        int is_filled = 0;
+        for (int64_t row = 0; row < made->rows; row++) {
+            int64_t elements = 0;
+            for (int64_t at = 0; at < width && elements < 2; at++) elements += indices[row * width + at] >= 0;
+            if (elements > 1) return 0;
+            is_filled |= elements > 0;
+        }
+        filled_parts += is_filled;
+    }
+    return filled_parts > 1;
+}
+
 /*
  * Refuses parts that were selected with another `largest` or `nan` than the defaults. An unsorted top-k is in index order, and may have
  * any values. So NaN after a number in such a row counts only if the merge is sorted, and all rows are sorted with NaN last.
  */
 static st_status check_order(const merging *made) {
+    if (made->lacks_largest && !made->has_result && made->request.k > 0 && has_only_single_elements(made))
+        return st_backend_fail(ST_E_ARGUMENT, "largest: is required, because plain pairs of one element do not show their order; pass "
+                                              "largest=False for the smallest, as for nearest and bottomk, or largest=True");
+
     const int checks_nan = made->lacks_nan && made->request.descending && may_have_nan(made);
     const int64_t size = st_dtype_size(made->request.dtype);
     int has_nan_last = 0, has_nan_after = 0, are_sorted = made->request.order == ST_SORTED;
@@ -355,6 +378,7 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     if (st_py_read_integer(k, "k", &made.request.k) < 0 || st_py_read_nan_choice(nan, &made.request.nan_rule, &made.omits_nan) < 0)
         return NULL;
     if (made.request.k < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)made.request.k);
+    if (PyDict_Check(offsets)) return PyErr_Format(PyExc_TypeError, "offsets: is a dict; give a list, in the order of the parts");
     made.request.descending = is_largest;
     made.request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
     PyObject *pairs = PySequence_List(given);
@@ -366,7 +390,7 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
         PyErr_Clear();
         st_py_refuse_omission_on_gpu("a part");
     } else if (is_plain == 0 || made.is_on_gpu) {
-        if (made.is_on_gpu) largest = is_largest ? Py_True : Py_False;
+        if (made.is_on_gpu && !made.lacks_largest) largest = is_largest ? Py_True : Py_False;
         asked = Py_BuildValue("(OLOiOO)", pairs, (long long)made.request.k, largest, is_sorted, nan, offsets);
     }
     if (asked != NULL) result = is_plain == 0 ? st_py_hand_over("merge", asked, NULL) : st_py_answer_on_gpu(merge_on_gpu, asked);
