@@ -344,8 +344,8 @@ static int install(survey_run *run, const st_survey_model *model) {
 static int write_table(survey_run *run, const st_survey_model *model, int64_t *entries) {
     const settings *chosen = run->chosen;
     run->has_earlier_table = !chosen->has_out && access(chosen->out, F_OK) == 0;
-    const st_status status = run->has_earlier_table ? st_survey_merge_table(run->survey, &run->device, model, NULL, chosen->out, entries)
-                                                    : st_survey_table(run->survey, &run->device, model, chosen->out, entries);
+    const st_status status = chosen->has_out ? st_survey_table(run->survey, &run->device, model, chosen->out, entries)
+                                             : st_survey_merge_table(run->survey, &run->device, model, NULL, chosen->out, entries);
     if (status == ST_OK) {
         return 0;
     }

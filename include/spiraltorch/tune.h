@@ -225,6 +225,8 @@ ST_API st_status st_survey_make_table(const st_survey *survey, const st_survey_d
  * Like st_survey_table, but merges into the table at `path` as st_table_merge does, if there is one. *entries counts all its entries. parser
  * NULL: the build's own. Errors as st_survey_table and st_table_read_file; ST_E_FORMAT also if the file has fields that a table does not
  * keep. The file is then unchanged. st_survey_check_merge finds the errors of reading, before minutes are spent on measuring.
+ *
+ * Calls for one file, from any process, take turns by a lock on its folder. ST_E_STATE: another has held that for a minute.
  */
 ST_API st_status st_survey_merge_table(const st_survey *survey, const st_survey_device *device, const st_survey_model *model,
                                        const st_json_parser *parser, const char *path, int64_t *entries);

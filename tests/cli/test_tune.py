@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """spiraltorch tune with budgets of seconds: tables of what was measured, that install and are chosen by; interrupts that lose nothing."""
+import fcntl
 import json
 import os
 import signal
@@ -9,7 +10,7 @@ import time
 import pytest
 
 from cli_program import PROGRAM, SANITIZER, answer, error, run
-from patience import require_in_time, with_growing_patience
+from patience import require_in_time, wait_until, with_growing_patience
 
 SMALL = ["tune", "--shapes", "1x300,8x1000", "-k", "1,20", "--dtypes", "f32", "--kinds", "topk,midk", "--threads", "1",
          "--budget", "600"]
@@ -45,6 +46,24 @@ def test_without_out_results_are_merged(tmp_path, home, monkeypatch):
     assert [entry["rows"] for entry in table(tmp_path)] == [9, 1, 2] and table(tmp_path)[0]["trusted"]
     run(*ONE_POINT, "3x300", "--out", "tuner.json", env=home, check=0)
     assert [entry["rows"] for entry in table(tmp_path)] == [3]
+
+
+@needs_jansson
+def test_parallel_runs_keep_each_others_entries(tmp_path, home):
+    folder, environment = tmp_path / "out", {**os.environ, **home}
+    lock = os.open(folder, os.O_RDONLY)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # as another run does while it saves
+        with subprocess.Popen([PROGRAM, *ONE_POINT, "1x300"], cwd=folder, env=environment, stdout=subprocess.DEVNULL) as waiting:
+            wait_until(lambda: waiting.poll() is not None or (folder / "tuner.json.state").exists())  # saved just before the table
+            time.sleep(0.3)
+            is_saved_early = (folder / "tuner.json").exists()
+            (folder / "tuner.json").write_text(json.dumps([FOREIGN]))
+            fcntl.flock(lock, fcntl.LOCK_UN)
+    finally:
+        os.close(lock)
+    assert not is_saved_early and waiting.returncode == 0
+    assert [entry["rows"] for entry in table(tmp_path)] == [9, 1]
 
 
 @needs_jansson

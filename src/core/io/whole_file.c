@@ -45,7 +45,7 @@ static st_status resolve_target(st_whole_file *whole, const char *path, char res
     return ST_OK;
 }
 
-static const char *last_name(const char *path) {
+const char *st_path_last_name(const char *path) {
     const char *slash = strrchr(path, '/'), *last = slash != NULL ? slash + 1 : path;
 #ifdef _WIN32
     if (strrchr(last, '\\') != NULL) return strrchr(last, '\\') + 1;
@@ -56,7 +56,7 @@ static const char *last_name(const char *path) {
 
 /* Splits off the last name, and opens the folder it is in. */
 static st_status open_folder(const st_host *host, st_whole_file *whole, const char *target) {
-    const char *last = last_name(target);
+    const char *last = st_path_last_name(target);
     if (last[0] == '\0' || strcmp(last, ".") == 0 || strcmp(last, "..") == 0)
         return st_fail(ST_E_ARGUMENT, "path: %s ends in a folder; name a file in it", whole->name);
     /* "/name" is in "/", so the slash stays; "name" is in ".". */

@@ -43,4 +43,7 @@ st_status st_whole_file_write(const st_whole_file *whole, int64_t offset, const 
 st_status st_whole_file_commit(const st_host *host, st_whole_file *whole, int64_t size);
 void st_whole_file_discard(const st_host *host, st_whole_file *whole);
 
+/* Returns the part of a path after its folder. */
+const char *st_path_last_name(const char *path);
+
 #endif

@@ -2,6 +2,9 @@
 /* table_file.c - tables in files, and the one that is installed in the state folder. */
 #define _GNU_SOURCE /* unlink under -std=c17 */
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -12,6 +15,7 @@
 #include "io/open_data.h"
 #include "io/state_folder.h"
 #include "io/system_error.h"
+#include "io/whole_file.h"
 #include "spiraltorch/io.h"
 #include "table/table_text.h"
 
@@ -97,14 +101,26 @@ st_status st_table_put_installed(const st_table *table, int marks) {
     return status == ST_OK ? st_table_save(table, marks, path) : status;
 }
 
-st_status st_table_lock_installed(int *lock) {
+/* Locks a folder, and not the table in it, which may not exist yet, and is replaced by each save. `what` names the table for a message. */
+static st_status lock_folder(const char *folder, const char *what, int *lock) {
     static const int64_t minute_ns = 60000000000;
-    char path[ST_STATE_PATH_BYTES], shown[ST_SHOWN_PATH_BYTES];
+    char shown[ST_SHOWN_PATH_BYTES];
+    if (st_lock_take_folder(folder, minute_ns, lock) != 0) return ST_OK;
+    return st_fail(ST_E_STATE, "%s: another program has been changing %s for a minute; try again", st_show_path(shown, folder), what);
+}
+
+st_status st_table_lock_installed(int *lock) {
+    char path[ST_STATE_PATH_BYTES];
     *lock = -1;
     const st_status status = st_state_path("", path);
-    if (status != ST_OK || st_lock_take_folder(path, minute_ns, lock) != 0) return status;
-    return st_fail(ST_E_STATE, "%s: another program has been changing the installed table for a minute; try again",
-                   st_show_path(shown, path));
+    return status == ST_OK ? lock_folder(path, "the installed table", lock) : status;
+}
+
+st_status st_table_lock_file(const char *path, int *lock) {
+    char folder[PATH_MAX];
+    if (realpath(path, folder) == NULL) snprintf(folder, sizeof folder, "%s", path); /* a save follows a symbolic link */
+    folder[st_path_last_name(folder) - folder] = '\0';
+    return lock_folder(folder[0] != '\0' ? folder : ".", "a table in this folder", lock);
 }
 
 /* Removes a file of the state folder, where it is there. */

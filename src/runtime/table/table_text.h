@@ -27,4 +27,7 @@ st_status st_table_put_installed(const st_table *table, int marks);
  */
 st_status st_table_lock_installed(int *lock);
 
+/* The same for the table at `path`, which need not exist. For the installed table, it is the same lock. */
+st_status st_table_lock_file(const char *path, int *lock);
+
 #endif

@@ -6,6 +6,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
+#include "io/lock_file.h"
 #include "table/table_text.h"
 #include "tuner/tuner_survey.h"
 
@@ -38,13 +39,16 @@ st_status st_survey_merge_table(const st_survey *survey, const st_survey_device 
                                 const st_json_parser *parser, const char *path, int64_t *entries) {
     ST_PLAIN_FLOATS;
     st_table *earlier = NULL, *made = NULL, *merged = NULL;
-    if (entries == NULL) return st_fail(ST_E_ARGUMENT, "entries is NULL");
+    int lock = -1; /* held from reading to writing, or what another run saves meanwhile would be lost */
+    if (entries == NULL || path == NULL) return st_fail(ST_E_ARGUMENT, "%s is NULL", entries == NULL ? "entries" : "path");
     st_status status = st_survey_make_table(survey, device, model, &made);
+    if (status == ST_OK) status = st_table_lock_file(path, &lock);
     if (status == ST_OK) status = read_earlier(&survey->host, parser, path, &earlier);
     if (status == ST_OK && earlier != NULL) status = st_table_merge(&survey->host, (const st_table *[]){earlier, made}, 2, &merged);
 
     const st_table *whole = merged != NULL ? merged : made;
     if (status == ST_OK) status = st_table_save(whole, ST_MARKS_OWN, path);
+    st_lock_give(lock);
     if (status == ST_OK) *entries = whole->count;
     st_table_close(merged);
     st_table_close(earlier);
