@@ -97,6 +97,22 @@ def test_numbers_that_are_read_as_they_are(text, options):
     assert largest(text, *options) == ("900", "")
 
 
+@pytest.mark.parametrize(
+    "units, options, wanted",
+    [(("ms", "ms", "s"), [], "0.009"), (("KB", "KB", "KB"), ["--units"], "2000"), (("mV", "V", "mV"), [], "2")],
+    ids=["durations", "sizes", "other unit"],
+)
+@pytest.mark.parametrize("header, column", [("name x unit\n", "x"), ("", -2)])
+def test_a_null_marker_needs_no_unit(units, options, wanted, header, column):
+    text = header + "a 9 {}\nb -1 {}\nc 2 {}\n".format(*units)
+    done = run("quantile", "-p", "min", "-c", column, "--null", "-1", *options, input=text, check=0)
+    assert done.out.strip() == wanted and "left out 1 record" in done.err
+
+
+def test_a_null_marker_with_a_unit_keeps_other_units():
+    assert largest("a 1 ms\nb 2 ms\nc 2 s\n", "-c", -2, "--null", "2s")[0] == "0.002"
+
+
 def test_a_number_with_a_unit_is_no_year():
     assert largest("a 2048 KB\nb 512 KB\n", "-c", 2) == ("2048", "")
 

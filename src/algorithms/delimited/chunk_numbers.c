@@ -162,7 +162,12 @@ static int is_number_with_separators(const st_record_rules *rules, const char *c
 static int is_null(const st_record_rules *rules, const char *cell, size_t length, int kind, double value, uint32_t rest) {
     if (rules->nulls.count == 0) return 0;
     st_number_unquote(rules->dialect, &cell, &length);
-    return st_nulls_have(&rules->nulls, cell, length, kind, value, rest);
+    if (st_nulls_have(&rules->nulls, cell, length, kind, value, rest)) return 1;
+    if (rules->dialect->next_unit[0] == '\0') return 0;
+
+    /* The marker -1 also means the field of "-1 ms". Only its text counts, since the value of the marker 2s is that of the 2 in "2 ms". */
+    const st_plain_field number = st_next_word(cell, cell + length);
+    return st_nulls_have(&rules->nulls, number.text, number.length, ST_CELL_TEXT, 0, 0);
 }
 
 /* Parses a cell, quoted or not, without regard to the rest of its record or to options.null. Returns ST_CELL_*. */
