@@ -127,6 +127,15 @@ def test_plain_pairs_of_one_element_need_largest(parts, convert):
     assert st.merge([(convert([4, 3]), numpy.array([5, 6])), parts[1]], 1).indices.tolist() == [2]
 
 
+def test_a_result_with_replaced_indices_remembers_its_order():
+    found = [st.nearest([0.0], [[point]], 1) for point in (1.0, 9.0)]
+    parts = [part._replace(indices=part.indices + first) for first, part in enumerate(found)]
+    with pytest.raises(ValueError, match="largest: is required, because a part has the smallest values"):
+        st.merge(parts, 1)
+    assert st.merge(parts, 1, largest=False).indices.tolist() == [0]
+    assert st.merge([st.topk([1.0], 1), st.topk([9.0], 1)._replace(indices=numpy.array([1]))], 1).indices.tolist() == [1]
+
+
 def test_a_dict_is_no_list_of_offsets():
     with pytest.raises(TypeError, match="offsets: is a dict"):
         st.merge([(X, PLACES), (X, PLACES)], 1, offsets={0: 0, 1: 3})

@@ -12,5 +12,15 @@ def pair_type(name: str, fields: str, document: str) -> type:
     """
     members = dict(vars(collections.namedtuple(name, fields)))
     del members["__slots__"]
+    replace_fields = members["_replace"]
+
+    def replace(self: tuple[object, ...], /, **changes: object) -> object:
+        """Return a copy with some fields replaced. It remembers the order, unless it has other values, such as negated distances."""
+        changed = replace_fields(self, **changes)
+        if changed[0] is self[0]:
+            vars(changed).update({mark: True for mark in ("_ascends", "_has_nan_last") if getattr(self, mark)})
+        return changed
+
+    members.update({method: replace for method in ("_replace", "__replace__") if method in members})
     members.update(__doc__=document, __module__="spiraltorch", _ascends=False, _has_nan_last=False)
     return type(name, (tuple,), members)
