@@ -87,13 +87,22 @@ ST_API st_value *st_tape_borrow(st_tape *tape, st_dtype dtype, void *elements, c
                                 void *user);
 
 /*
- * Returns a value's dtype, data pointer and strides, which are valid while it lives. *elements is NULL for an empty value. Each output may
- * be NULL. Errors: ST_E_ARGUMENT, or the tape's stored error.
+ * Returns a value's dtype, data pointer and strides, which are valid until it is freed or gets other memory. *elements is NULL for an empty
+ * value. Each output may be NULL. Errors: ST_E_ARGUMENT, or the tape's stored error.
  */
 ST_API st_status st_value_view(const st_value *value, st_dtype *dtype, void **elements, st_view *view);
 
 /* Declares that other code may now write to the elements without notice. Errors: ST_E_ARGUMENT, ST_E_MEMORY. */
 ST_API st_status st_value_lend(st_value *value);
+
+/*
+ * Moves the whole storage of a value on the CPU, and every value on it, to the caller's memory, such as a segment that processes share.
+ * `memory` is aligned to 16 bytes, and `bytes` is the size that st_value_storage reports, which must be above 0. The memory is then
+ * borrowed, and released as by st_tape_borrow, also on error. Values that were passed to st_value_lend keep the old memory, and so does the
+ * state of st_optimiser_share_state until it is shared again. No other thread may use the storage meanwhile.
+ * Errors, after which nothing has moved: ST_E_ARGUMENT, ST_E_DEVICE, ST_E_MEMORY.
+ */
+ST_API st_status st_value_relocate(st_value *value, void *memory, int64_t bytes, void (*release)(void *user), void *user);
 
 /*
  * Returns a variable's gradient as a value, or NULL if it has none. The two share memory until the gradient is cleared. The caller owns

@@ -98,6 +98,7 @@ st_status st_optimiser_share_state(st_optimiser *optimiser, int64_t index, int64
         }
         made.shared[i] = st_value_share(given[i]); /* the value itself may get other elements */
         status = st_tape_status(given[i]->tape);
+        made.shared[i]->keeps_address = 1;
         *tensors[i] = made.shared[i]->tensor;
         tensors[i]->owned = st_bytes_of(given[i]);
     }

@@ -48,6 +48,26 @@ void st_mark_saved(st_value *value) {
     if (storage != NULL) link_saved(value, storage);
 }
 
+/* ---- the list of all values of a storage ------------------------------------------------------------------------------ */
+
+static void link_sharer(st_value *value, st_storage *storage) {
+    st_graph *graph = value->tape->graph;
+    const int is_taken = st_lock_take(graph, &graph->lock);
+    value->next_sharer = storage->sharers;
+    if (storage->sharers != NULL) storage->sharers->sharer_link = &value->next_sharer;
+    value->sharer_link = &storage->sharers;
+    storage->sharers = value;
+    st_lock_leave(&graph->lock, is_taken);
+}
+
+static void unlink_sharer(st_value *value) {
+    st_graph *graph = value->tape->graph;
+    const int is_taken = st_lock_take(graph, &graph->lock);
+    *value->sharer_link = value->next_sharer;
+    if (value->next_sharer != NULL) value->next_sharer->sharer_link = value->sharer_link;
+    st_lock_leave(&graph->lock, is_taken);
+}
+
 /* ---- storages --------------------------------------------------------------------------------------------------------- */
 
 st_storage *st_storage_of(st_value *value) {
@@ -61,6 +81,7 @@ st_storage *st_storage_of(st_value *value) {
         st_tape_free(value->tape, made);
         return storage;
     }
+    link_sharer(value, made);
     if (value->is_saved) link_saved(value, made);
     return made;
 }
@@ -75,6 +96,7 @@ static void drop_storage(st_tape *tape, st_storage *storage) {
 /* Ends a value's ties to its storage, except for its reference. */
 static void leave_storage(st_value *value, st_storage *storage) {
     unlink_saved(value);
+    unlink_sharer(value);
     if (storage->owner == value) storage->owner = NULL;
 }
 
@@ -167,6 +189,7 @@ static st_value *view_of(st_tape *tape, const char *name, st_storage *storage, s
     value->reads = ST_READS_SOME;
     atomic_fetch_add_explicit(&storage->holders, 1, memory_order_relaxed);
     atomic_init(&value->storage, storage);
+    link_sharer(value, storage);
     if (st_count_of(value) < 2 || st_is_dense(axes, shape, strides)) return value;
     value->gaps = st_tape_alloc(tape, name, sizeof *value->gaps);
     if (value->gaps == NULL) return st_abandon_result(value);
@@ -280,6 +303,7 @@ static int move_to_copy(st_value *value) {
     st_value *successor = st_same_elements("write", value);
     if (st_is_error_value(successor)) return 0;
     if (successor->is_temporary) st_value_retain(successor);
+    successor->keeps_address = value->keeps_address || value->gradient_of != NULL; /* that leaf still points to this memory */
     void *copy = take_copy(value);
     if (st_tape_failed(tape)) {
         st_tape_free(tape, copy);
@@ -313,6 +337,7 @@ void st_swap_elements(st_value *value, st_value *view) {
     st_gaps *gaps = value->gaps;
     st_own_version *version = value->version;
     if (storage != NULL) leave_storage(value, storage);
+    unlink_sharer(view);
     st_point_tensor(&value->tensor, view->tensor.elements);
     value->storage = view->storage;
     value->gaps = view->gaps;
@@ -322,6 +347,9 @@ void st_swap_elements(st_value *value, st_value *view) {
     view->version = version;
     view->owned = value->owned;
     value->owned = NULL;
+    value->keeps_address = 0;
+    link_sharer(value, value->storage);
+    if (storage != NULL) link_sharer(view, storage);
     if (value->is_saved) link_saved(value, value->storage);
     st_value_drop(value->successor);
     value->successor = NULL;
@@ -377,6 +405,86 @@ st_status st_value_lend(st_value *value) {
     if (value == NULL || value->tape == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is not on a tape");
     if (value->device != NULL) return refuse_address(value);
     st_storage *storage = st_checked_storage(value, &status);
-    if (storage != NULL && !storage->is_lent) storage->is_lent = 1;
-    return status;
+    if (storage == NULL) return status;
+    if (!storage->is_lent) storage->is_lent = 1;
+    value->keeps_address = 1;
+    return ST_OK;
+}
+
+/* ---- moving a storage to other memory --------------------------------------------------------------------------------- */
+
+static void leave_behind(st_value *value, st_storage *storage, st_storage *former) {
+    leave_storage(value, storage);
+    storage->holders--;
+    former->holders++;
+    value->storage = former;
+    link_sharer(value, former);
+    if (value->is_saved) link_saved(value, former);
+}
+
+/* Points a value at its position in a copy of its storage's memory. */
+static void point_into(st_value *value, const st_storage *storage, char *memory) {
+    char *elements = memory + (st_elements_of(value) - storage->first);
+    st_value *leaf = value->gradient_of;
+    if (leaf != NULL && !leaf->is_staged) st_point_tensor(&leaf->gradient, elements);
+    if (value->gaps != NULL)
+        value->gaps->elements = elements;
+    else
+        st_point_tensor(&value->tensor, elements);
+}
+
+/* `former` takes over the old memory, and the values that must stay on it. */
+static void relocate(st_tape *tape, st_storage *storage, st_storage *former, char *memory, void (*release)(void *user), void *user) {
+    st_graph *graph = tape->graph;
+    memcpy(memory, storage->first, storage->bytes);
+
+    const int is_taken = st_lock_take(graph, &graph->lock);
+    *former = *storage;
+    former->holders = 1;
+    former->saved = former->sharers = former->owner = NULL;
+    for (st_value *value = storage->sharers, *next; value != NULL; value = next) {
+        next = value->next_sharer;
+        /* A value that another thread is freeing has read its storage already. */
+        if (value->keeps_address && value->holders > 0)
+            leave_behind(value, storage, former);
+        else
+            point_into(value, storage, memory);
+    }
+    storage->first = memory;
+    storage->owned = NULL;
+    storage->release = release;
+    storage->user = user;
+    storage->is_lent = 1;
+    st_lock_leave(&graph->lock, is_taken);
+    drop_storage(tape, former);
+}
+
+static st_status check_relocation(const st_value *value, const void *memory, int64_t bytes) {
+    st_storage_info info = {.struct_size = sizeof info};
+    if (value == NULL || value->tape == NULL || st_is_error_value(value)) return st_fail(ST_E_ARGUMENT, "value is not on a tape");
+    if (value->device != NULL) return refuse_address(value);
+    st_value_storage(value, &info);
+    if (info.bytes == 0 || bytes != info.bytes)
+        return st_fail(ST_E_ARGUMENT, "bytes: is %lld; it must be the size of the storage, %lld, and above 0", (long long)bytes,
+                       (long long)info.bytes);
+    if (memory == NULL || (uintptr_t)memory % 16 != 0) return st_fail(ST_E_ARGUMENT, "memory is NULL, or not aligned to 16 bytes");
+    return ST_OK;
+}
+
+st_status st_value_relocate(st_value *value, void *memory, int64_t bytes, void (*release)(void *user), void *user) {
+    st_status status = check_relocation(value, memory, bytes);
+    st_storage *storage = NULL, *former = NULL;
+    if (status == ST_OK) storage = st_checked_storage(value->successor != NULL ? value->successor : value, &status);
+    if (storage != NULL && (former = st_tape_try_alloc(value->tape, sizeof *former)) == NULL)
+        status = st_fail(ST_E_MEMORY, "no memory to move the elements of a value");
+    if (former == NULL) {
+        if (release != NULL) release(user);
+        return status;
+    }
+
+    /* This reference keeps the storage alive even if all of its values stay behind. */
+    storage->holders++;
+    relocate(value->tape, storage, former, memory, release, user);
+    drop_storage(value->tape, storage);
+    return ST_OK;
 }

@@ -30,6 +30,7 @@ struct st_storage {
     _Atomic uint64_t changed;  /* the same, without writes through values that have a version of their own */
     _Atomic int is_lent;       /* external code may write to the elements without notice */
     st_value *saved;           /* the values whose elements a backward pass may read, under the graph's lock */
+    st_value *sharers;         /* all values that address it, under the graph's lock */
     _Atomic(st_value *) owner; /* the value that the storage was made for, while it lives */
 };
 

@@ -255,11 +255,35 @@ static void test_zero_derivatives_give_zeros(void **state) {
     end(tape, 6, (st_value *[]){x, y, loss, slope, total, curvature});
 }
 
+static void test_a_storage_moves_with_its_views(void **state) {
+    (void)state;
+    _Alignas(16) float memory[8];
+    const int64_t bytes = 6 * sizeof(float);
+    int releases = 0;
+    st_tape *tape = open_tape(1);
+    st_value *x = count_up(tape, 2, (int64_t[]){2, 3}), *column = st_value_slice(x, 1, 2, 3), *lent = st_value_share(x);
+    assert_int_equal(st_value_lend(lent), ST_OK);
+    assert_int_equal(st_value_relocate(NULL, memory, bytes, count_release, &releases), ST_E_ARGUMENT);
+    assert_int_equal(st_value_relocate(column, memory, 2 * sizeof(float), count_release, &releases), ST_E_ARGUMENT);
+    assert_int_equal(st_value_relocate(column, memory + 1, bytes, count_release, &releases), ST_E_ARGUMENT);
+    assert_int_equal(st_value_relocate(column, memory, bytes, count_release, &releases), ST_OK);
+
+    memory[5] = 50;
+    assert_ptr_equal(read_floats(x), memory);
+    assert_memory_equal(read_floats(column), ((float[]){2, 50}), 2 * sizeof(float));
+    assert_true(read_floats(lent)[5] == 5 && releases == 3);
+    st_value_release(column);
+    st_value_release(x);
+    assert_int_equal(releases, 4);
+    end(tape, 1, &lent);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_views_are_what_copies_are),
         cmocka_unit_test(test_a_view_sees_what_is_written),
         cmocka_unit_test(test_the_callers_memory),
+        cmocka_unit_test(test_a_storage_moves_with_its_views),
         cmocka_unit_test(test_a_gradient_is_written_to),
         cmocka_unit_test(test_a_variable_gets_other_elements),
         cmocka_unit_test(test_data_and_gradients_bypass_autograd),

@@ -6,9 +6,9 @@ import ctypes
 import typing
 import weakref
 
-from .._core.dtypes import DTYPES
+from .._core.dtypes import DTYPES, uint8
 from .operators.table import op
-from .ops import Tensor
+from .ops import Tensor, _empty
 from .storage import frombuffer
 
 # The shared segments of this process, by address. Tensors keep them alive.
@@ -21,22 +21,20 @@ def has_segments() -> bool:
 
 
 def _segment_of(x: Tensor) -> typing.Any:
-    return _segments.get(x.untyped_storage().data_ptr()) if _segments and x.is_cpu and not x.is_meta else None
+    return _segments.get(x._storage_span[0]) if _segments and x.is_cpu and not x.is_meta else None
 
 
-def _mapped(arena: typing.Any, kind: str) -> Tensor:
-    """Return the memory of a ``multiprocessing.heap.Arena`` as a vector."""
+def _mapped(arena: typing.Any) -> typing.Any:
+    """Return the segment of a ``multiprocessing.heap.Arena``, as an array of bytes."""
     from multiprocessing.reduction import ForkingPickler  # only now, because multiprocessing is slow to import
 
     segment: typing.Any = (ctypes.c_uint8 * arena.size).from_buffer(arena.buffer)
     segment.arena = arena
-    _segments[ctypes.addressof(segment)] = segment
-    vector = frombuffer(segment, dtype=DTYPES[kind])
-    classes = [type(vector)]
+    classes = [type(_empty((0,), uint8))]
     for cls in classes:
         ForkingPickler.register(cls, _reduce)
         classes += cls.__subclasses__()
-    return vector
+    return _segments.setdefault(ctypes.addressof(segment), segment)  # tensors that arrive together may have one arena
 
 
 def _reduce(x: Tensor) -> typing.Any:
@@ -48,7 +46,8 @@ def _reduce(x: Tensor) -> typing.Any:
 
 
 def _rebuild(arena: typing.Any, kind: str, geometry: typing.Any, requires_grad: bool, is_parameter: bool) -> Tensor:
-    x = _mapped(arena, kind)._as_strided(*geometry).data
+    dtype = DTYPES[kind]
+    x = frombuffer(_mapped(arena), dtype=dtype, count=arena.size // dtype.itemsize)._as_strided(*geometry).data
     x._is_parameter = is_parameter
     return x.requires_grad_(requires_grad)
 
@@ -61,14 +60,15 @@ def is_shared(x: Tensor) -> bool:
 
 @op(function=False)
 def share_memory_(x: Tensor) -> Tensor:
-    """Move the elements to shared memory, so that child processes and this one see each other's writes. Returns this tensor.
+    """Move the storage to shared memory, so that child processes and this one see each other's writes. Returns this tensor.
 
-    Unlike in PyTorch, views that were created earlier keep the old memory. Raises RuntimeError for a tensor that is not on the CPU.
+    The whole storage moves, with every tensor on it, so views and tied weights stay tied. An array of another library that shared the
+    elements keeps the old memory. Raises RuntimeError for a tensor that is not on the CPU.
     """
     from multiprocessing.heap import Arena
 
     if not x.is_cpu or x.is_meta:
         raise RuntimeError(f"share_memory_: the tensor is on {x.device}, but processes can share only CPU memory; call cpu() first")
-    if x.numel() and not is_shared(x):
-        x.data = _mapped(Arena(x.nbytes), x._kind).view(x._shape).data.copy_(x.data)
+    if (size := x._storage_span[1]) and not is_shared(x):
+        x._relocate(_mapped(Arena(size)))
     return x

@@ -39,6 +39,7 @@ st_value *st_py_refresh(st_py_value *object) {
         if (st_py_check(object->state, st_tape_status(object->state->tape)) < 0) return NULL;
         st_py_rebind(object, derived);
     }
+    if (!object->is_on_gpu) st_value_view(object->value, NULL, &object->elements, NULL); /* the storage may have moved */
     if (object->link == NULL) object->checked = object->state->writes;
     return object->value;
 }
