@@ -205,7 +205,17 @@ def test_a_cache_of_release_3_loads_offline_without_waiting(server, go_offline, 
     with pytest.warns(UserWarning, match="is not cached") as caught:
         model = st.models.load(NAME)
     assert [str(each.message).split()[1] for each in caught] == ["config_sentence_transformers.json", "tokenizer_config.json"]
-    assert (model.pooling, model.max_tokens, model.embed([[1, 2]]).shape, waits) == ("cls", 5, (1, 8), [])
+    assert (model.pooling, model.max_tokens, model([[1, 2]]).shape, waits) == ("cls", 5, (1, 2, 8), [])
+
+
+@pytest.mark.filterwarnings("ignore:.*is not cached")
+@pytest.mark.parametrize("left_out", ["sentence_bert_config.json", "config_sentence_transformers.json", "tokenizer_config.json"])
+def test_embed_does_not_guess_that_a_file_is_absent(server, go_offline, left_out):
+    server.commits[OLD] |= {"tokenizer_config.json": b"{}", "config_sentence_transformers.json": b"{}"}
+    download(server, [file for file in server.commits[OLD] if file != left_out], has_listing=False)
+    go_offline()
+    with pytest.raises(ConnectionError, match=f"^embed: .*{left_out}.*once online, or pass its folder"):
+        st.models.load(NAME).embed([[1, 2]])
 
 
 def test_a_cache_of_release_3_is_completed_online(server):

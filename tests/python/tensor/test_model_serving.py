@@ -5,6 +5,7 @@ import copy
 import inspect
 import json
 import pickle
+import threading
 import types
 
 import numpy
@@ -13,6 +14,7 @@ import pytest
 import spiraltorch as st
 from spiraltorch.models import GPT2, Bert, Llama, MPNet
 from spiraltorch.models._tokenization import Detokenizer
+from spiraltorch.models.encoder import _Input
 
 SIZES = {"hidden_size": 32, "num_attention_heads": 4, "num_hidden_layers": 2, "intermediate_size": 48, "vocab_size": 256}
 CONFIGS = {GPT2: {"model_type": "gpt2", "n_embd": 32, "n_head": 2, "n_layer": 2, "n_positions": 600, "vocab_size": 256},
@@ -228,11 +230,6 @@ def test_an_embedding_has_the_same_bits_in_any_batch():
     numpy.testing.assert_array_equal(model.embed(sentences[:3]), together[:3])
 
 
-def test_dropout_in_an_embedding_warns():
-    with pytest.warns(UserWarning, match=r"call model.eval\(\)"):
-        small(Bert).train().embed("cat")
-
-
 RERANKER = {**CONFIGS[Bert], "architectures": ["BertForSequenceClassification"]}
 
 
@@ -290,3 +287,43 @@ def test_containers_whose_items_are_not_the_texts(reranker):
                         (lambda: small(Llama).generate(b"text"), "expected a string")]:
         with pytest.raises(TypeError, match=words):
             call()
+
+
+@pytest.mark.filterwarnings("error")
+@pytest.mark.parametrize("trained", ["", "embeddings", "encoder"])
+@pytest.mark.parametrize(("method", "arguments"), [("embed", ["cat"]), ("classify", ["cat"]), ("rerank", ["cat", ["dog"]])])
+def test_texts_are_encoded_in_eval_mode(reranker, method, arguments, trained):
+    reranker._st_pair = lambda first, second: _Input(numpy.array(list((first + second).encode())))
+    reranker.tokenizer = Bytes()
+    expected = getattr(reranker, method)(*arguments)
+    reranker.get_submodule(trained).train()
+    modes = [module.training for module in reranker.modules()]
+    numpy.testing.assert_array_equal(getattr(reranker, method)(*arguments), expected)
+    assert [module.training for module in reranker.modules()] == modes
+
+
+def test_the_mode_is_restored_after_an_error():
+    model = small(Bert).train()
+    with pytest.raises(ValueError, match="sentences"):
+        model.embed([[1, 1000]])
+    assert all(module.training for module in model.modules())
+
+
+def test_the_call_that_ends_last_restores_the_mode():
+    model = small(Bert)
+    expected, second_has_begun, first_has_ended, later = model.embed("cat"), threading.Event(), threading.Event(), []
+
+    def overlap(module, arguments):
+        if threading.current_thread() is threading.main_thread():
+            later.append(pool.submit(model.embed, "cat"))
+            second_has_begun.wait(60)
+        else:
+            second_has_begun.set()
+            first_has_ended.wait(60)
+
+    model.train().embeddings.word_embeddings.register_forward_pre_hook(overlap)
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        model.embed("cat")
+        first_has_ended.set()
+    numpy.testing.assert_array_equal(later[0].result(), expected)
+    assert all(module.training for module in model.modules())

@@ -51,7 +51,7 @@ def applies_to_rerank(unsupported: str) -> bool:
 class SentenceSettings:
     """The settings of one model. See Encoder for their meaning; max_tokens is None if no file sets a limit.
 
-    uncached: the files that the embeddings depend on, but that neither the cache nor the hub has delivered.
+    uncached: the files that the embeddings may depend on, but that neither the cache nor the hub has delivered.
     missing: those of them that the model is known to have, and that also affect its classification head.
     unsettled: the same, and those that it may have, unless it is known to have no modules.json.
     """
@@ -64,9 +64,9 @@ class SentenceSettings:
         self._read_transformer(source.json(_TRANSFORMER, is_needed=False))
         self._read_model(source.json(_MODEL, is_needed=False))
         self.missing = source.missing(_TRANSFORMER, _MODEL)
-        self.uncached += self.missing
         may_have_modules = _MODULES in source.unavailable or source.path(_MODULES, is_needed=False, warns=False) is not None
         self.unsettled = source.missing(_TRANSFORMER, _MODEL, or_unknown=may_have_modules)
+        self.uncached += self.unsettled
 
     def _reject(self, file: str, name: str, value: object) -> None:
         self.unsupported.append(f"{name}={value!r:.100} in {file}")

@@ -6,7 +6,6 @@ import functools
 import itertools
 import operator
 import sys
-import warnings
 from typing import Any, Callable, Iterable, Iterator, Mapping, NamedTuple, Sequence
 
 from .._core.dtypes import ArrayLike, numpy
@@ -15,7 +14,7 @@ from .._tensor.functions import cat
 from .._tensor.ops import _wrap
 from .._tensor.tensor import Tensor
 from ..nn._state_dict import MissingAndUnexpected, WithOptionalChildren
-from ..nn.activations import Dropout
+from ._eval_mode import eval_mode
 from ._sentence_settings import SentenceSettings, applies_to_rerank
 from ._source import Source
 from ._text_models import TextModel, attend_by_heads, tokens_of
@@ -83,6 +82,8 @@ def _listed(name: str, items: object, allows_mapping: bool = False) -> list[Any]
 
 class Encoder(WithOptionalChildren, TextModel):
     """A bidirectional transformer, which computes one vector per token. Threads may share one.
+
+    embed, classify and rerank compute in evaluation mode, without dropout, and then restore the mode of each module.
 
     These attributes control embed. spiraltorch.models.load sets them from the model's sentence-transformers files.
 
@@ -194,7 +195,7 @@ class Encoder(WithOptionalChildren, TextModel):
         # A cross-encoder that names its activation in config.json was saved without the files of sentence-transformers.
         of_scores = settings.missing if self._st_configured_activation() else settings.unsettled
         of_texts = source.missing("tokenizer_config.json", or_unknown=True)
-        self._st_missing_files = {"tokenizer": tokenizer.missing, "embed": settings.uncached + source.missing("tokenizer_config.json"),
+        self._st_missing_files = {"tokenizer": tokenizer.missing, "embed": settings.uncached + of_texts,
                                   "classify": settings.missing + of_texts, "rerank": of_scores + of_texts}
 
     def _st_configured_activation(self) -> object:
@@ -262,7 +263,7 @@ class Encoder(WithOptionalChildren, TextModel):
         progress: show a progress bar on standard error.
 
         Raises ValueError if the model has a setting that is not implemented, and ConnectionError if it was loaded offline from a cache
-        that does not settle its pooling.
+        that lacks a file of settings, and does not show that the model has no such file.
         """
         if isinstance(sentences, str):
             return self.embed([sentences], normalize=normalize, prompt=prompt, progress=progress)[0]
@@ -276,11 +277,12 @@ class Encoder(WithOptionalChildren, TextModel):
         excluded = self._st_prompt_length(prompt) if prompt and not self.include_prompt and any(is_text) else 0
         width = self.embeddings.word_embeddings.embedding_dim * len(self.pooling.split(" and "))
         vectors = numpy.empty((len(inputs), min(width, self.truncate_dim or width)), self._st_result_dtype)
-        for numbers, hidden, starts in self._st_batches("sentences", inputs, progress):
-            states = hidden.to(self._st_result_dtype).numpy(force=True)
-            for number, start, end in zip(numbers, starts, starts[1:], strict=False):
-                vector = self._pool(states[start:end], excluded if is_text[number] else 0)
-                vectors[number] = vector / max(numpy.linalg.norm(vector), 1e-30) if normalize else vector
+        with eval_mode(self), no_grad():
+            for numbers, hidden, starts in self._st_batches("sentences", inputs, progress):
+                states = hidden.to(self._st_result_dtype).numpy(force=True)
+                for number, start, end in zip(numbers, starts, starts[1:], strict=False):
+                    vector = self._pool(states[start:end], excluded if is_text[number] else 0)
+                    vectors[number] = vector / max(numpy.linalg.norm(vector), 1e-30) if normalize else vector
         return vectors
 
     def classify(self, texts: str | Iterable[Any], *, progress: bool = False) -> Any:
@@ -414,8 +416,6 @@ class Encoder(WithOptionalChildren, TextModel):
 
     def _st_batches(self, name: str, inputs: Sequence[_Input], progress: bool) -> Iterator[tuple[list[int], Tensor, list[int]]]:
         """Yield the numbers of some inputs, their concatenated hidden states, and the row at which each starts and the last one ends."""
-        if self.training and any(isinstance(module, Dropout) and module.training and module.p for module in self.modules()):
-            warnings.warn("the model is in training mode, so dropout makes its results random; call model.eval()", stacklevel=3)
         order = sorted(range(len(inputs)), key=lambda number: len(inputs[number].tokens))
         ends, done = itertools.accumulate(len(inputs[number].tokens) for number in order), 0
         for _, part in itertools.groupby(zip(order, ends, strict=True), lambda pair: (pair[1] - 1) // _BATCH_TOKENS):
@@ -428,8 +428,7 @@ class Encoder(WithOptionalChildren, TextModel):
             positions = _wrap(numpy.concatenate([self._st_positions(tokens) for tokens, _ in batch]))
             has_pairs = any(own is not None for _, own in batch)
             types = numpy.concatenate([0 * tokens if own is None else own for tokens, own in batch]) if has_pairs else 0
-            with no_grad():
-                hidden = self._encode(joined, positions, types, functools.partial(_attend_by_runs, lengths)).reshape(sum(lengths), -1)
+            hidden = self._encode(joined, positions, types, functools.partial(_attend_by_runs, lengths)).reshape(sum(lengths), -1)
             yield numbers, hidden, starts
             done += len(numbers)
             if progress:
@@ -437,8 +436,8 @@ class Encoder(WithOptionalChildren, TextModel):
 
     def _st_text_logits(self, name: str, inputs: Sequence[_Input], progress: bool) -> Tensor:
         logits = numpy.empty((len(inputs), len(self.labels)), self._st_result_dtype)
-        for numbers, hidden, starts in self._st_batches(name, inputs, progress):
-            with no_grad():
+        with eval_mode(self), no_grad():
+            for numbers, hidden, starts in self._st_batches(name, inputs, progress):
                 logits[numbers] = self._st_head(hidden[starts[:-1]]).to(self._st_result_dtype).numpy(force=True)
         return _wrap(logits)
 
