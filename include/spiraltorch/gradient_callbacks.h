@@ -41,7 +41,7 @@ ST_API st_value *st_value_callback(const st_callback *callback, int32_t input_co
 ST_API st_value *st_value_callback_output(st_value *node, int32_t number, st_value *result);
 
 /*
- * The next four functions serve gradient checkpointing.
+ * The next six functions serve gradient checkpointing.
  *
  * st_value_differentiate_since differentiates a scalar through only those values that are newer than `start`. It calls visit for each
  * source, which is an older value that they read and that requires a gradient. `gradient` is NULL if the source got none. No stored
@@ -67,6 +67,26 @@ typedef struct st_node_info {
  */
 ST_API st_status st_value_node(const st_value *value, st_node_info *info);
 ST_API st_value *st_value_node_input(const st_value *value, int32_t input);
+
+enum { ST_NODE_NUMBERS = 8 };
+
+/* What the backward pass reads at a value, besides elements. Set struct_size before calling st_value_node_reads. */
+typedef struct st_node_reads {
+    uint32_t struct_size;
+    int32_t passes_to; /* an input that alone gets the value's gradient, unchanged, as after a copy; -1 if none is known to */
+    uint64_t settings; /* a hash of the operation, its parameters, and the dtype and shape. It has a meaning only in this process */
+    int32_t number_count;
+    double numbers[ST_NODE_NUMBERS]; /* the real and the imaginary part of each number that an elementwise derivative reads */
+    void *callback_user;             /* for a node of st_value_callback, its `user`; otherwise NULL */
+} st_node_reads;
+
+/*
+ * Two operations pass on the same gradients if they agree in these two descriptions, unless they call user code. st_value_node_reads
+ * returns ST_E_ARGUMENT for an invalid argument. st_value_node_operand returns an input, or for -1 the value itself, if the gradient may
+ * depend on its elements, and otherwise NULL. The result is borrowed. No backward pass may free the operation meanwhile.
+ */
+ST_API st_status st_value_node_reads(const st_value *value, st_node_reads *reads);
+ST_API st_value *st_value_node_operand(st_value *value, int32_t input);
 
 /*
  * Frees the operation of `value`, which keeps its elements, and passes its gradient unchanged to `original` from now on. That is an older

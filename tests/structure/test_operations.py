@@ -8,7 +8,7 @@ from project_paths import ROOT
 NO_OPERATIONS = {"st_value_hold", "st_value_release", "st_value_backward", "st_value_backward_from", "st_value_read", "st_value_gradient",
                  "st_value_number", "st_value_wants_gradient", "st_value_is_leaf", "st_value_want_gradient", "st_value_forget_gradient",
                  "st_value_set_gradient", "st_value_changed", "st_value_view", "st_value_lend", "st_value_share_gradient",
-                 "st_value_share", "st_value_relocate",
+                 "st_value_share", "st_value_relocate", "st_value_node_reads", "st_value_node_operand",
                  "st_value_backward_recorded", "st_value_copy_gradient", "st_value_storage", "st_value_write", "st_value_rebase",
                  "st_value_callback", "st_value_callback_output", "st_value_add_hook", "st_value_visit_callbacks",
                  "st_value_map_into", "st_value_put_into", "st_value_nonzero", "st_value_searchsorted",

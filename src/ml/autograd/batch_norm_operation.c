@@ -161,7 +161,9 @@ st_value *st_value_batch_norm(st_value *x, st_value *weight, st_value *bias, st_
     result->params.batch_norm.uses_running_statistics = !st_tape_is_training(tape);
     result->params.batch_norm.epsilon = epsilon;
     result->params.batch_norm.momentum = momentum;
-    if (result->device != NULL && st_run_on_device(&st_device_batch_norm, result, 5, all)) return st_result_or_error(result);
+    const int is_done = result->device != NULL && st_run_on_device(&st_device_batch_norm, result, 5, all);
+    result->params.batch_norm.momentum = 0; /* the gradient does not depend on it, and a cumulative average changes it in each call */
+    if (is_done) return st_result_or_error(result);
     double *means = result->kept = st_tape_alloc(tape, "batch_norm", 3 * (size_t)x->tensor.shape[1] * sizeof(double));
     if (means == NULL) return st_abandon_result(result);
     channels c = channels_of(tape, x, means);

@@ -70,6 +70,8 @@ static void step_output(st_pass *pass, st_node *output) {
 static const st_operation node_operation = {.name = "callback", .step = step_node, .release = release_node};
 static const st_operation output_operation = {.name = "callback", .step = step_output};
 
+const st_callback *st_callback_of(const st_value *value) { return value->operation == &node_operation ? value->kept : NULL; }
+
 static st_value *new_node(const st_callback *callback, int32_t input_count, st_value *const *inputs, int32_t output_count) {
     st_tape *tape;
     st_value *node;

@@ -8,7 +8,8 @@
 /* ---- conversion ---- */
 
 static st_value *convert_rule(st_value *y, st_value *dy, int32_t input) { return st_as_dtype(dy, y->inputs[input]->tensor.dtype); }
-static const st_operation convert_operation = {.name = "convert", .rule = convert_rule};
+static int32_t convert_passes_to(const st_value *y) { return y->tensor.dtype == y->inputs[0]->tensor.dtype ? 0 : -1; }
+static const st_operation convert_operation = {.name = "convert", .rule = convert_rule, .passes_to = convert_passes_to};
 
 st_value *st_value_convert(st_value *x, st_dtype dtype) {
     ST_PLAIN_FLOATS;

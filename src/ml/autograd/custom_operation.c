@@ -71,7 +71,8 @@ st_value *st_value_apply(const st_apply *apply, int32_t count, st_value *const *
         if (apply->release != NULL) apply->release(apply->user);
         return st_error_value(tape);
     }
-    *own = (own_operation){{apply->name, plain.back, release_apply, apply->record_backward != NULL ? apply_rule : NULL, NULL, NULL, 0},
+    st_rule *rule = apply->record_backward != NULL ? apply_rule : NULL;
+    *own = (own_operation){{.name = apply->name, .back = plain.back, .release = release_apply, .rule = rule},
                            *apply};
     result->operation = &own->operation;
     const st_tensor *tensors[ST_APPLY_INPUTS];

@@ -162,7 +162,17 @@ st_value *st_map_as(st_tape *tape, const st_operation *operation, int32_t op, co
     return st_finish(result);
 }
 
-#define OPERATION(NAME, ...) {.name = st_map_entries[ST_MAP_##NAME].name, .back = st_map_back, .rule = st_map_rule, .is_placed = 1},
+/* Adding a constant, such as noise, changes no gradient. */
+static int32_t map_passes_to(const st_value *value) {
+    if (value->params.map.op != ST_MAP_ADD) return -1;
+    const int tracks_second = value->input_count > 1 && st_tracks(value, 1);
+    if (st_tracks(value, 0) == tracks_second) return -1;
+    const st_value *term = value->inputs[tracks_second];
+    return term->tensor.dtype == value->tensor.dtype && st_same_shape(term, value) ? tracks_second : -1;
+}
+
+#define OPERATION(NAME, ...)                                                                                                               \
+    {.name = st_map_entries[ST_MAP_##NAME].name, .back = st_map_back, .rule = st_map_rule, .is_placed = 1, .passes_to = map_passes_to},
 static const st_operation operations[] = {ST_ELEMENTWISE_LIST(OPERATION)};
 
 /* Validates the arguments of a public call. `out` may be NULL. */

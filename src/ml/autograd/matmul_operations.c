@@ -103,7 +103,8 @@ st_value *st_value_matmul_turned(st_value *a, int32_t turn_a, st_value *b, int32
     result = st_record(tape, &matmul_operation, 2, inputs, 0, batch->axes, shape);
     result->reads = ST_READS_FACTORS;
     if (st_is_error_value(result)) return result;
-    result->params = (st_operation_params){.matmul = {.is_transposed = {turn_a != 0, turn_b != 0}}};
+    result->params.matmul.is_transposed[0] = turn_a != 0;
+    result->params.matmul.is_transposed[1] = turn_b != 0;
     if (result->device != NULL && st_run_on_device(&st_device_matmul, result, 2, inputs)) return st_result_or_error(result);
 
     st_product product = st_product_of(tape, matrices(left, turn_a), matrices(right, turn_b), result->tensor.elements, 0);

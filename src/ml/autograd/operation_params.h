@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
  * operation_params.h - the scalar parameters that an operation saves in its result. Its backward pass, its decomposition and its GPU
- * version read them. They start as zero.
+ * version read them. They start as zero. node_reads.c hashes their bytes, so assign no struct that has padding.
  */
 #ifndef ST_AUTOGRAD_OPERATION_PARAMS_H
 #define ST_AUTOGRAD_OPERATION_PARAMS_H
@@ -57,6 +57,7 @@ typedef union st_operation_params {
     /* ---- transforms ---- */
     struct st_fft_params {
         int32_t form, inverse, norm, threads, axis_count, axes[ST_TENSOR_AXES]; /* as in st_fft_request; no axis is negative */
+        int32_t unused;                                                         /* in place of padding */
         int64_t length;                                                         /* of the signal, along the last of these axes */
     } fft;
 
@@ -88,7 +89,8 @@ typedef union st_operation_params {
     } norm;
     struct {
         int32_t uses_running_statistics;
-        double epsilon, momentum;
+        double epsilon;
+        double momentum; /* only while the forward pass runs on a GPU */
     } batch_norm;
     struct st_dropout_params dropout;
     struct {

@@ -17,6 +17,7 @@
 #define ST_AUTOGRAD_PASS_H
 
 #include "autograd/tape.h"
+#include "spiraltorch/gradient_callbacks.h"
 
 struct st_node {
     st_value *value;    /* the node holds it until its visit */
@@ -137,5 +138,8 @@ void st_hooks_free(st_value *value);
 
 /* Calls the pass's `visit` for a node. */
 void st_pass_visit_source(st_pass *pass, st_node *node);
+
+/* The callback of a node of st_value_callback; NULL for any other value. */
+const st_callback *st_callback_of(const st_value *value);
 
 #endif

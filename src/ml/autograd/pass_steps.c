@@ -124,18 +124,11 @@ int st_elements_are_finite(const st_value *like, size_t count, const void *eleme
     return st_real_kernels_for(like->tensor.resources->isa, dtype)->all_finite(count, elements);
 }
 
-static int reads_input(const st_value *value, int32_t input) {
-    if (value->reads & ST_READS_SOME) return input < 8 && (value->reads & ST_READS_INPUT(input)) != 0;
-    if (value->reads == ST_READS_INDICES) return !st_has_gradient(value->inputs[input]->tensor.dtype);
-    if (value->reads == ST_READS_ALL) return 1;
-    return input < 2 && value->input_count > 1 && st_tracks(value, 1 - input);
-}
-
 /* Whether any elements that the backward pass reads have changed since the forward pass. */
 static int is_outdated(const st_value *value) {
-    if ((value->reads == ST_READS_ALL || (value->reads & ST_READS_RESULT)) && st_version_of(value) > value->number) return 1;
+    if (st_reads_result(value) && st_version_of(value) > value->number) return 1;
     for (int32_t i = 0; i < value->input_count; i++)
-        if (value->inputs[i] != NULL && st_version_of(value->inputs[i]) > value->number && reads_input(value, i)) return 1;
+        if (value->inputs[i] != NULL && st_version_of(value->inputs[i]) > value->number && st_reads_input(value, i)) return 1;
     return 0;
 }
 
@@ -144,7 +137,7 @@ static void refresh_dense_copies(const st_value *value) {
     for (int32_t i = 0; i < value->input_count; i++) {
         st_value *input = value->inputs[i];
         if (input != NULL && input->gaps != NULL && input->device == NULL && input->storage->written > value->number &&
-            reads_input(value, i))
+            st_reads_input(value, i))
             st_make_dense(input);
     }
 }

@@ -120,7 +120,8 @@ static st_value *max_pool2d_rule(st_value *y, st_value *dy, int32_t input) {
     return st_link_by_zero(st_scatter_add(dy, places, y->inputs[input]), y);
 }
 
-static const st_operation max_pool2d_operation = {.name = "max_pool2d", .back = back_max_pool2d, .rule = max_pool2d_rule};
+static const st_operation max_pool2d_operation = {
+    .name = "max_pool2d", .back = back_max_pool2d, .rule = max_pool2d_rule, .keeps = ST_KEEPS_POSITIONS};
 
 st_value *st_value_max_pool2d_padded(st_value *x, int64_t window, int64_t stride, int64_t padding) {
     ST_PLAIN_FLOATS;

@@ -104,7 +104,8 @@ static void find_largest(const st_tape *tape, const st_axis_cut *by, const st_te
 
 static void back_max(st_value *value) { st_gather_back(value, 1, st_count_of(value->inputs[0]), st_count_of(value), value->kept); }
 
-static const st_operation max_operation = {.name = "max", .back = back_max, .rule = st_max_rule}, argmax_operation = {.name = "argmax"};
+static const st_operation max_operation = {.name = "max", .back = back_max, .rule = st_max_rule, .keeps = ST_KEEPS_POSITIONS};
+static const st_operation argmax_operation = {.name = "argmax"};
 
 static st_value *refuse_empty(st_value *result) {
     st_tape_set_error(result->tape, result->operation->name, ST_E_ARGUMENT, "the axis is empty, and has no largest element");

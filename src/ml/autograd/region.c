@@ -179,9 +179,10 @@ st_value *st_region_rule(st_value *y, st_value *dy, int32_t input) { return st_s
 static st_value *spread_rule(st_value *y, st_value *dy, int32_t input) { return st_collect(dy, y->kept, y->inputs[input]); }
 static st_value *cleared_rule(st_value *y, st_value *dy, int32_t input) { return (void)input, st_cleared(dy, y->kept); }
 
-static const st_operation spread_operation = {.name = "spread", .rule = spread_rule};
-static const st_operation collect_operation = {.name = "collect", .back = st_region_back, .rule = st_region_rule, .is_placed = 1};
-static const st_operation cleared_operation = {.name = "clear", .rule = cleared_rule};
+static const st_operation spread_operation = {.name = "spread", .rule = spread_rule, .keeps = ST_KEEPS_REGION};
+static const st_operation collect_operation = {
+    .name = "collect", .back = st_region_back, .rule = st_region_rule, .is_placed = 1, .keeps = ST_KEEPS_REGION};
+static const st_operation cleared_operation = {.name = "clear", .rule = cleared_rule, .keeps = ST_KEEPS_REGION};
 
 /*
  * Records an operation on x, with a copy of the region, and describes the contiguous elements of x and of the result. Returns 0 if there is

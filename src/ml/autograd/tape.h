@@ -56,6 +56,10 @@ typedef struct st_operation {
     void (*step)(st_pass *pass, st_node *node);
     /* Whether `back` takes values on a GPU. Otherwise the pass downloads them first. */
     int is_placed;
+    /* What `kept` holds, if the parameters and the elements in `reads` do not determine it: an st_region, or positions in input 0. */
+    enum { ST_KEEPS_NOTHING_NEW, ST_KEEPS_REGION, ST_KEEPS_POSITIONS } keeps;
+    /* Returns the only input that gets a gradient, if that is the result's own, or else -1. May be NULL. */
+    int32_t (*passes_to)(const st_value *value);
 } st_operation;
 
 /* The rows of a sparse gradient that a step has touched. */
@@ -237,6 +241,17 @@ static inline double st_number_at(const st_tape *tape, const void *numbers, size
 
 /* Copies `count` contiguous elements of a dtype that has a gradient or, with `add`, adds them to `to`. */
 void st_accumulate(const st_tape *tape, st_dtype dtype, size_t count, const void *from, void *to, int add);
+
+/* ---- what a backward pass reads ---------------------------------------------------------------------------------------- */
+
+/* Whether the backward pass reads the elements of the result, and those of an input, which is not NULL. */
+static inline int st_reads_result(const st_value *value) { return value->reads == ST_READS_ALL || (value->reads & ST_READS_RESULT); }
+static inline int st_reads_input(const st_value *value, int32_t input) {
+    if (value->reads & ST_READS_SOME) return input < 8 && (value->reads & ST_READS_INPUT(input)) != 0;
+    if (value->reads == ST_READS_INDICES) return !st_has_gradient(value->inputs[input]->tensor.dtype);
+    if (value->reads == ST_READS_ALL) return 1;
+    return input < 2 && value->input_count > 1 && st_tracks(value, 1 - input);
+}
 
 /* ---- the life of a value, in value.c ----------------------------------------------------------------------------------- */
 

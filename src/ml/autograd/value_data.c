@@ -79,8 +79,7 @@ st_status st_value_assign_gradient(st_value *value, st_value *gradient) {
 /* ---- new elements ----------------------------------------------------------------------------------------------------- */
 
 static int is_still_read(const st_value *value) {
-    const int reads_result = value->reads == ST_READS_ALL || (value->reads & ST_READS_RESULT);
-    return value->keepers > 0 || (value->has_history && !value->is_spent && reads_result);
+    return value->keepers > 0 || (value->has_history && !value->is_spent && st_reads_result(value));
 }
 
 /* Gives a value the elements of a new view, which then has the old ones. A gradient stays that of its leaf. */

@@ -5,7 +5,8 @@
 #include "base/struct_size.h"
 #include "spiraltorch/value_views.h"
 
-static const st_operation view_operation = {.name = "view", .back = st_region_back, .rule = st_region_rule, .is_placed = 1};
+static const st_operation view_operation = {
+    .name = "view", .back = st_region_back, .rule = st_region_rule, .is_placed = 1, .keeps = ST_KEEPS_REGION};
 
 /* Makes a view the result of an operation that selects `region` from x. A NULL region means that memory ran out. */
 static st_value *select_from(st_value *view, st_value *x, st_region *region) {

@@ -40,7 +40,17 @@ static st_value *write_rule(st_value *y, st_value *dy, int32_t input) {
     return input == 0 ? st_cleared(dy, y->kept) : st_collect(dy, y->kept, y->inputs[1]);
 }
 
-static const st_operation write_operation = {.name = "write", .back = back_write, .rule = write_rule, .is_placed = 1};
+/* A write to all elements in their order leaves nothing of the old base. */
+static int32_t write_passes_to(const st_value *value) {
+    const st_region *region = value->kept;
+    const st_layout *layout = &region->layout;
+    const int is_whole = region->listed == 0 && layout->first == 0 && st_is_dense(layout->axes, layout->shape, layout->strides);
+    const st_value *source = value->inputs[1];
+    return is_whole && st_same_shape(value, source) && value->tensor.dtype == source->tensor.dtype && st_tracks(value, 1) ? 1 : -1;
+}
+
+static const st_operation write_operation = {
+    .name = "write", .back = back_write, .rule = write_rule, .is_placed = 1, .keeps = ST_KEEPS_REGION, .passes_to = write_passes_to};
 
 /* What a write needs. All of it is acquired before the first element changes. */
 typedef struct writing {

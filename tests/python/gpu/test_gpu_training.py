@@ -266,6 +266,14 @@ def test_a_checkpoint_waits_only_after_a_change_of_mode(device):
         loss.backward()
 
 
+def test_a_checkpoint_compares_numbers_without_waiting(device):
+    x, scales = st.ones(4, device=device, requires_grad=True), [2, 3]
+    loss, before = st.utils.checkpoint.checkpoint(lambda x: x * scales.pop(), x).sum(), st.accelerator.counts(device)
+    with pytest.raises(RuntimeError, match="other numbers"):
+        loss.backward()
+    assert (st.accelerator.counts(device) - before).waits == 0
+
+
 def test_a_tensor_inside_a_checkpoint_gets_its_gradient(device):
     model, x, stored = nn.Sequential(nn.Linear(4, 4), nn.Tanh()).to(device), st.randn(8, 4).to(device), []
     model[0].register_forward_hook(lambda module, args, output: stored.append(output))

@@ -221,7 +221,7 @@ def test_twins_with_other_numbers_are_reported():
         kept.append([x * factor for factor in ((3, 2) if kept else (2, 3))])
         return kept[-1][0] * kept[-1][1]
 
-    with pytest.warns(st.GradientWarning, match="other numbers"):
+    with pytest.raises(RuntimeError, match="other numbers"):
         checkpoint(function, x).sum().backward()
 
 
@@ -281,20 +281,20 @@ def test_large_elements_do_not_hide_a_change(dtype, outlier):
 
 def test_rounding_is_silent_also_where_terms_cancel():
     x, error = st.tensor([0.0, 1.0, 2.0, float("inf")], requires_grad=True), st.zeros(())
-    loss = checkpoint(lambda x: x + error, x).sum()
+    loss = checkpoint(lambda x: x * (x.detach() + error), x).sum()
     error += 2e-7
     loss.backward()
-    assert x.grad.tolist() == [1] * 4
+    assert x.grad.allclose(x.detach(), atol=1e-6)
 
 
-def test_the_warning_names_the_way_out_for_the_variable_of_a_loop():
+def test_the_error_names_the_way_out_for_the_variable_of_a_loop():
     x = st.ones(1, requires_grad=True)
     closed = passed = x
     for scale in (2.0, 3.0):
         closed = checkpoint(lambda x: x * scale, closed)  # noqa: B023
         passed = checkpoint(st.mul, passed, scale)
 
-    with pytest.warns(st.GradientWarning, match="that of a loop, as an argument"):
+    with pytest.raises(RuntimeError, match='that of a loop.* as an argument.*determinism_check="none"'):
         st.autograd.grad(closed, x)
     assert st.autograd.grad(passed, x)[0].item() == 6
 
@@ -308,7 +308,7 @@ def test_other_changes_between_the_calls():
     scale[5] = 1 + 2e-7  # as little as another order of a sum
     loss.backward(retain_graph=True)
     scale[5] = 1.001
-    with pytest.warns(st.GradientWarning, match="(?s)other numbers.*came from.*test_other_changes_between_the_calls"):
+    with pytest.raises(RuntimeError, match="(?s)other numbers.*came from.*test_other_changes_between_the_calls"):
         loss.backward()
 
 

@@ -94,9 +94,32 @@ static void test_a_storage_counts_its_sharers_and_unchecked_writes(void **state)
     release_all(2, (st_value *[]){x, data});
 }
 
+static st_node_reads reads_of(const st_value *value) {
+    st_node_reads reads = {.struct_size = sizeof reads};
+    assert_int_equal(st_value_node_reads(value, &reads), ST_OK);
+    return reads;
+}
+
+static void test_a_node_tells_what_its_gradient_depends_on(void **state) {
+    st_value *x = variable(*state, 3), *constant = st_tape_number(*state, 2), *product = st_value_multiply(x, constant);
+    st_value *twice = st_value_scale(x, 2), *thrice = st_value_scale(x, 3), *power = st_value_exp(x), *copy = st_value_convert(x, ST_F32);
+    assert_ptr_equal(st_value_node_operand(product, 1), constant);
+    for (int32_t input = -2; input < 3; input++) assert_true(input == 1 || st_value_node_operand(product, input) == NULL);
+    assert_ptr_equal(st_value_node_operand(power, -1), power);
+    assert_true(st_value_node_operand(x, -1) == NULL && st_value_node_operand(NULL, 0) == NULL);
+
+    assert_true(reads_of(twice).settings == reads_of(thrice).settings && reads_of(twice).settings != reads_of(power).settings);
+    assert_true(reads_of(thrice).number_count == 2 && reads_of(thrice).numbers[0] == 3 && reads_of(product).number_count == 0);
+    assert_true(reads_of(copy).passes_to == 0 && reads_of(twice).passes_to == -1 && reads_of(x).passes_to == -1);
+    assert_int_equal(st_value_node_reads(NULL, &(st_node_reads){.struct_size = sizeof(st_node_reads)}), ST_E_ARGUMENT);
+    assert_int_equal(st_value_node_reads(x, &(st_node_reads){.struct_size = 0}), ST_E_ARGUMENT);
+    release_all(7, (st_value *[]){x, constant, product, twice, thrice, power, copy});
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_node_is_described),
+        cmocka_unit_test(test_a_node_tells_what_its_gradient_depends_on),
         cmocka_unit_test(test_a_redirected_gradient_reaches_the_original),
         cmocka_unit_test(test_a_storage_counts_its_sharers_and_unchecked_writes),
     };

@@ -78,11 +78,6 @@ class CallGraph:
                 for each in (*siblings, key):
                     del self.values[each]
 
-    def boundary(self) -> list[int]:
-        """Return the survivors that freed values read."""
-        read = {each for key, node in self.nodes.items() if key not in self.values for each in node.inputs}
-        return [key for key in self.survivors if key in read]
-
     def find_twins(self, second: CallGraph) -> dict[int, int] | None:
         """Return the key of each value's twin, or None if the graphs differ.
 

@@ -87,6 +87,11 @@ class _Backpropagation:
                                f"{len(gradients)}); return one for each argument of apply, or None")
         return tuple(self._checked(number, each, bool(needed[number])) for number, each in enumerate(gradients[:count]))
 
+    def reads(self) -> object:
+        """Return what ``backward`` can read, for ``checkpoint`` to compare."""
+        attributes = {name: value for name, value in vars(self.ctx).items() if not name.startswith("_st_")}
+        return self.function.__qualname__, [None if saved is None else saved.tensor for saved, _ in self.ctx._st_saved], attributes
+
     def _checked(self, number: int, gradient: typing.Any, is_needed: bool) -> Tensor | None:
         like, name = self.inputs[number], f"{self.function.__name__}.backward: gradient {number}"
         if gradient is not None and like is None:

@@ -7,6 +7,7 @@ gradient is that of the weighted sum. A GPU interpolates between the neighbors; 
 """
 from __future__ import annotations
 
+import functools
 import typing
 
 from .. import _engine
@@ -110,10 +111,11 @@ def _kernels_derive_ranks(rows: Tensor, q: list[float], method: str, omits_nan: 
     return len(q) == 1 and method not in ("linear", "midpoint")
 
 
-def _backward(gradient: Tensor, neighbors: _Neighbors, shifts: Tensor | None) -> tuple[Tensor, Tensor | None]:
+def _backward(neighbors: _Neighbors, shifts: Tensor | None, _node: object, gradients: tuple[Tensor],
+              _needed: bytes) -> tuple[Tensor, Tensor | None]:
     """Return the gradients of the neighbors and of `shifts`, which is None, or zeros that carry the gradient of their positions."""
     elements, weights, maxima = neighbors
-    gradient = gradient.reshape(-1, elements.numel() // elements._shape[-1], 1).transpose(0, 1)
+    gradient = gradients[0].reshape(-1, elements.numel() // elements._shape[-1], 1).transpose(0, 1)
     shape = (*gradient._shape[:2], -1)  # rows, quantiles and neighbors
     is_nan = (elements.reshape(shape) if maxima is None else maxima.reshape(-1, 1, 1)).isnan()
     gradient = gradient.masked_fill(is_nan, 0)  # no change of an element or of q turns NaN into a number
@@ -145,5 +147,5 @@ def quantile_of(x: Tensor, q: typing.Any, levels: typing.Any, dim: int | None, m
         shifts = (q - q.data).to(x.device, float64 if x.is_cpu else x.dtype).reshape(-1, 1) * last_ranks
     if not tracks_grad(elements, shifts):
         return values
-    node = _engine.callback(lambda _node, gradients, _needed: _backward(gradients[0], neighbors, shifts), (elements, shifts), 1)
+    node = _engine.callback(functools.partial(_backward, neighbors, shifts), (elements, shifts), 1)
     return typing.cast(Tensor, node._output(0, values))

@@ -111,8 +111,7 @@ PyObject *st_py_value_output(PyObject *self, PyObject *arguments) {
 
 /* ---- gradient checkpointing ------------------------------------------------------------------------------------------- */
 
-/* Returns a Value that stands for a borrowed value itself, even after a write has outdated it. */
-static PyObject *graph_node_for(st_py_state *state, st_value *value) {
+PyObject *st_py_graph_node_for(st_py_state *state, st_value *value) {
     st_value_hold(value);
     PyObject *made = st_py_wrap_as(state->value, state, value);
     if (made != NULL) st_py_own(made)->is_graph_node = 1;
@@ -132,7 +131,7 @@ PyObject *st_py_value_node(PyObject *self, PyObject *unused) {
     PyObject *inputs = read_node(self, &info) == 0 ? PyList_New(0) : NULL;
     for (int32_t i = 0; inputs != NULL && i < info.input_count; i++) {
         st_value *input = st_value_node_input(object->value, i);
-        if (input != NULL && st_py_append(inputs, graph_node_for(object->state, input)) < 0) Py_CLEAR(inputs);
+        if (input != NULL && st_py_append(inputs, st_py_graph_node_for(object->state, input)) < 0) Py_CLEAR(inputs);
     }
     if (inputs == NULL) return NULL;
 
