@@ -72,8 +72,7 @@ st_value *st_value_apply(const st_apply *apply, int32_t count, st_value *const *
         return st_error_value(tape);
     }
     st_rule *rule = apply->record_backward != NULL ? apply_rule : NULL;
-    *own = (own_operation){{.name = apply->name, .back = plain.back, .release = release_apply, .rule = rule},
-                           *apply};
+    *own = (own_operation){{.name = apply->name, .back = plain.back, .release = release_apply, .rule = rule}, *apply};
     result->operation = &own->operation;
     const st_tensor *tensors[ST_APPLY_INPUTS];
     for (int32_t i = 0; i < count; i++) tensors[i] = &inputs[i]->tensor;

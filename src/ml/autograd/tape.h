@@ -122,7 +122,7 @@ struct st_value {
     st_value *next_saved, **saved_link;
     st_value *next_sharer, **sharer_link;
     _Atomic int8_t keeps_address; /* other code has the address of the elements, so st_value_relocate leaves this value behind */
-    st_value *successor; /* after st_storage_preserve moved this value to a copy: a view of its former place */
+    st_value *successor;          /* after st_storage_preserve moved this value to a copy: a view of its former place */
 
     /* A leaf's gradient. Other values have one only while their `back` runs. On a shared tape, `lock` guards these members. */
     st_lock lock;

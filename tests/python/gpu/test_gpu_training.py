@@ -266,6 +266,14 @@ def test_a_checkpoint_waits_only_after_a_change_of_mode(device):
         loss.backward()
 
 
+def test_a_move_keeps_the_order_of_the_axes(device):
+    x = st.arange(24.0).view(2, 3, 4).permute(2, 0, 1)
+    there = x.to(device)
+    for each in there, there.clone(), st.zeros_like(there), st.rand_like(there), there.cpu():
+        assert each.stride() == x.stride()
+    assert there.clone().cpu().equal(x)
+
+
 def test_a_checkpoint_compares_numbers_without_waiting(device):
     x, scales = st.ones(4, device=device, requires_grad=True), [2, 3]
     loss, before = st.utils.checkpoint.checkpoint(lambda x: x * scales.pop(), x).sum(), st.accelerator.counts(device)

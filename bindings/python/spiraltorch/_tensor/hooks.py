@@ -10,6 +10,7 @@ import weakref
 
 from .._core.exports import set_module
 from . import linked_grads
+from .memory_order import row_major_copy
 from .ops import Tensor
 
 _Table = typing.OrderedDict[int, typing.Callable[..., typing.Any]]  # unlike a plain dict, it can be weakly referenced
@@ -90,7 +91,7 @@ class Hooks:
     def _retain(self, gradient: Tensor) -> None:
         x = self.tensor()
         if x is not None and x._st_retaining is self:
-            x._st_retained = gradient.clone() if x._st_retained is None else x._st_retained + gradient
+            x._st_retained = row_major_copy(gradient) if x._st_retained is None else x._st_retained + gradient
         if self.twin is not None:
             self.twin._retain(gradient)
 

@@ -15,6 +15,7 @@ from .._core.dtypes import dtype, finfo, float32, float64, int64, numpy, uint8
 from .._core.errors import ArgumentError
 from .._core.grad_mode import tracks_grad
 from . import gpu_multinomial
+from .memory_order import made_in_order
 from .operators.primitives import Number, Operand
 from .ops import Tensor, _empty, _wrap
 from .source import Array, Draw, Shape, fill_in_blocks, untracked_parameters
@@ -34,16 +35,7 @@ _STORED = numpy.dtype({"names": ["seed", "left", "is_seeded", "next", "words", "
 
 def empty_in_order_of(x: Tensor, kind: dtype) -> Tensor:
     """Return an uninitialized CPU tensor without gaps, whose axes lie in memory in the same order as those of x."""
-    shape, strides = x._shape, x._strides
-    axes = [axis for axis, size in enumerate(shape) if size > 1 and strides[axis]]
-    order = sorted(axes, key=lambda axis: -abs(strides[axis]))
-    if order == axes or 0 in shape:
-        return _empty(shape, kind)
-    moved, steps, count = dict(zip(axes, order, strict=True)), [0] * len(shape), 1
-    for place in reversed(range(len(shape))):
-        axis = moved.get(place, place)
-        steps[axis], count = count, count * shape[axis]
-    return _empty((count,), kind)._as_strided(shape, tuple(steps), 0)
+    return made_in_order(x._shape, x._order, lambda shape: _empty(shape, kind))
 
 
 def _flat(x: Tensor) -> Tensor:

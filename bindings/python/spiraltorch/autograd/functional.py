@@ -53,7 +53,7 @@ def _back(outputs: _Tuple, inputs: _Tuple, vectors: _Tuple, create_graph: bool, 
              if used else (None,) * len(inputs))
     if strict and any(each is None for each in found):
         raise RuntimeError(f"the output is independent of input {[each is None for each in found].index(True)}, which strict forbids")
-    return tuple(zeros_like(inputs[number]) if each is None else each for number, each in enumerate(found))
+    return tuple(inputs[number].new_zeros(inputs[number].shape) if each is None else each for number, each in enumerate(found))
 
 
 def _forward(outputs: _Tuple, inputs: _Tuple, vectors: _Tuple, create_graph: bool, strict: bool) -> _Tuple:

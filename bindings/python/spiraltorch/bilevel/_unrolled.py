@@ -8,7 +8,6 @@ import typing
 
 from .._core.dtypes import numpy
 from .._core.grad_mode import set_grad_enabled
-from .._tensor.creation import zeros_like
 from .._tensor.functions import where
 from .._tensor.random import get_rng_state
 from .._tensor.tensor import Tensor
@@ -51,7 +50,7 @@ class Training:
         self.is_adam, self.is_decoupled = optimiser != "sgd", optimiser == "adamw"
         decay = _ADAMW_DECAY if weight_decay is None and self.is_decoupled else weight_decay
         self.settings = {"rate": rate, "momentum": momentum, "weight_decay": decay}
-        self.moments = [] if problem.step is not None else [zeros_like(each) for each in problem.weights * (1 + self.is_adam)]
+        self.moments = [] if problem.step is not None else [each.new_zeros(each.shape) for each in problem.weights * (1 + self.is_adam)]
 
     def is_translation(self) -> bool:
         """Return whether every step only adds a constant to the weights, so that gradients pass through it unchanged."""

@@ -7,7 +7,7 @@ import typing
 
 from .._core.dtypes import dtype, numpy
 from .._core.grad_mode import enable_grad, no_grad
-from .._tensor.creation import as_tensor_, zeros_like
+from .._tensor.creation import as_tensor_
 from .._tensor.operators.complex_numbers import view_as_real
 from .._tensor.operators.primitives import computing_dtype
 from .._tensor.ops import _wrap
@@ -145,7 +145,7 @@ class ComposedOptimizer(BuiltinOptimizer):
         for name in self._st_buffer_names(group):
             buffer = entry.get(name)
             if buffer is None:
-                entry[name] = zeros_like(param, dtype=kind)
+                entry[name] = param.new_zeros(param.shape, dtype=kind)
                 if value := self._st_initial_value(name, group):
                     entry[name].fill_(complex(value, value) if kind.is_complex else value)
             elif not isinstance(buffer, Tensor) or buffer.dtype is not kind or buffer._device != param._device:

@@ -5,17 +5,23 @@ from __future__ import annotations
 import typing
 
 from .. import _engine
+from .._core.devices import contiguous_format
 from .._core.dtypes import bfloat16, float16
 from .._tensor.tensor import Tensor
 
 Options = tuple[int, float, float, float, float, float, bool]
 
 
+def _widened(x: Tensor) -> Tensor:
+    """Return a float32 copy, which is row-major for the kernels."""
+    return x.float(memory_format=contiguous_format)
+
+
 class _WideningOptimizer:
     """Takes each step with float32 copies of the halves, and rounds the results. The optimizer state stays float32."""
 
     def __init__(self, params: tuple[Tensor, ...], options: Options) -> None:
-        self._wide = tuple(each.data.float().requires_grad_() if _is_half(each) else each for each in params)
+        self._wide = tuple(_widened(each.data).requires_grad_() if _is_half(each) else each for each in params)
         self._pairs = [(own, wide) for own, wide in zip(params, self._wide, strict=True) if own is not wide]
         self._engine = _engine.Optimiser(self._wide, options)
         self.get_state, self.get_steps = self._engine.get_state, self._engine.get_steps
@@ -23,9 +29,9 @@ class _WideningOptimizer:
 
     def step(self, options: Options) -> None:
         for own, wide in self._pairs:
-            wide.data, wide.grad = own.data.float(), None
+            wide.data, wide.grad = _widened(own.data), None
             if (gradient := own._st_own_grad()) is not None:
-                wide._assign_gradient(gradient.float())
+                wide._assign_gradient(_widened(gradient))
         self._engine.step(options)
         for own, wide in self._pairs:
             if own._st_own_grad() is not None:

@@ -5,6 +5,9 @@
  * A recorded write gives the base tensor a new value. Its views are not visited. Each notices at its next use that the base has a new
  * generation, and is then derived from it again.
  */
+#include <stdlib.h>
+
+#include "arrays/arrays.h"
 #include "common/grad_mode.h"
 #include "tensor/tensor_errors.h"
 #include "tensor/value_object.h"
@@ -132,6 +135,53 @@ PyObject *st_py_value_reinterpret(PyObject *self, PyObject *kind) {
     PyObject *result = x != NULL ? st_py_finish(&call, st_value_reinterpret(x, dtype)) : NULL;
     if (result != NULL) st_py_share_link(st_py_own(result), st_py_own(self));
     return real_part_of(dtype) == real_part_of(st_py_own(self)->dtype) ? st_py_link_view(result, self) : result;
+}
+
+/* ---- the order of axes in memory -------------------------------------------------------------------------------------- */
+
+/* Whether an axis belongs outside of one that precedes it. Of two with one stride, the longer does, as in PyTorch. */
+static int is_outer(const st_py_value *x, int64_t axis, int64_t other) {
+    const long long step = llabs(x->steps[axis]), other_step = llabs(x->steps[other]);
+    return step > other_step || (step == other_step && x->sizes[axis] > x->sizes[other]);
+}
+
+/* Expanded axes have no position in memory, so they stay where they are, and the others are sorted around them. */
+PyObject *st_py_value_order(PyObject *self, void *unused) {
+    const st_py_value *x = st_py_own(self);
+    int64_t order[ST_TENSOR_AXES];
+    (void)unused;
+    for (int32_t axis = 0; axis < x->axes; axis++) {
+        int32_t at = axis;
+        for (int32_t before = axis - 1; before >= 0 && x->steps[axis] != 0; before--) {
+            if (x->steps[before] == 0) continue;
+            if (!is_outer(x, axis, order[before])) break;
+            order[at] = order[before];
+            at = before;
+        }
+        order[at] = axis;
+    }
+
+    int64_t previous = -1;
+    for (int32_t i = 0; i < x->axes && x->count > 0; i++) {
+        if (x->sizes[order[i]] == 1) continue;
+        if (order[i] < previous) return st_py_shape_tuple(x->axes, order);
+        previous = order[i];
+    }
+    Py_RETURN_NONE;
+}
+
+/* The result is not linked to this temporary tensor, so it is the base of its own views. */
+PyObject *st_py_value_unpermuted(PyObject *self, PyObject *given) {
+    st_py_call call;
+    int32_t axes, inverse[ST_TENSOR_AXES] = {0};
+    int64_t order[ST_TENSOR_AXES];
+    if (st_py_read_sizes(given, "order", &axes, order) < 0) return NULL;
+    for (int32_t i = 0; i < axes; i++) {
+        if (order[i] < 0 || order[i] >= axes) return st_py_tensor_error("ArgumentError", "order: is not a permutation of the axes");
+        inverse[order[i]] = i;
+    }
+    st_value *x = begin_view(&call, self);
+    return x == NULL ? NULL : st_py_finish(&call, st_value_permute(x, axes, inverse));
 }
 
 /* ---- writes ----------------------------------------------------------------------------------------------------------- */

@@ -7,11 +7,11 @@ import typing
 
 from ... import _engine
 from ..._core import devices, dtypes, placement
-from ..._core.devices import DeviceLike, channels_last, check_memory_format, contiguous_format, preserve_format
+from ..._core.devices import DeviceLike, preserve_format
 from ..._core.dtypes import DTYPES, DTypeLike, dtype, dtype_of
-from ..._core.errors import ArgumentError
 from .. import indexing
 from ..fallback import to_device
+from ..memory_order import copied_in_order, order_for
 from ..ops import Tensor
 from .primitives import Operand, check_fill_value, promoted
 from .table import op
@@ -26,14 +26,17 @@ LEGACY_NAMES = {
 
 def _in_format(x: Tensor, memory_format: object) -> Tensor:
     """Return x if its elements are stored in that order, or else a copy in which they are."""
-    check_memory_format(memory_format)
     if memory_format is None or memory_format is preserve_format or x.is_contiguous(memory_format):
         return x
-    if memory_format is contiguous_format:
-        return x.clone()
-    if x.ndim != (4 if memory_format is channels_last else 5):
-        raise ArgumentError(f"memory_format: {memory_format} does not apply to a tensor with {x.ndim} axes")
-    return x.movedim(1, -1).clone().movedim(-1, 1)
+    return x.clone(memory_format=memory_format)
+
+
+def _converted(x: Tensor, kind: dtype, place: str | None) -> Tensor:
+    """Return a row-major copy with this dtype on this device. A dtype is converted on the CPU if that is at either end."""
+    result = x if place is not None else to_device(x, None)
+    if kind._code != x._code or place == x._device:
+        result = _engine.cast(result, kind._code)
+    return typing.cast("Tensor", to_device(result, place))
 
 
 @op(function=False)
@@ -41,8 +44,8 @@ def to(x: Tensor, *given: typing.Any, dtype: DTypeLike = None, device: DeviceLik
        copy: object = False, memory_format: object = None) -> Tensor:
     """Move to a device, convert to a dtype, or both. Another tensor stands for its device and dtype.
 
-    Returns this tensor if nothing changes, unless `copy` is True. An unknown device raises ValueError. `non_blocking` is ignored: this
-    tensor may be modified as soon as the call returns.
+    Returns this tensor if nothing changes, unless `copy` is True. A copy keeps the order of the axes in memory, as ``clone`` does. An
+    unknown device raises ValueError. `non_blocking` is ignored: this tensor may be modified as soon as the call returns.
     """
     flags = []
     for number, each in enumerate(given):
@@ -59,17 +62,18 @@ def to(x: Tensor, *given: typing.Any, dtype: DTypeLike = None, device: DeviceLik
     kind, place = dtype_of(dtype) or x.dtype, x._device if device is None else placement.resolve_for_tensor(device)
     if place == "meta":
         return x if x.is_meta and kind is x.dtype and not (copy or any(flags[1:])) else x._to_meta(kind)
-    result = x if place is not None else to_device(x, None)  # a dtype is converted on the CPU if that is at either end
-    if kind._code != x._code or ((copy or any(flags[1:])) and place == x._device):
-        result = _engine.cast(result, kind._code)
-    result = to_device(result, place)
-    return result if memory_format is None else _in_format(result, memory_format)
+    if kind._code == x._code and place == x._device and not (copy or any(flags[1:])):
+        return x if memory_format is None else _in_format(x, memory_format)
+    return copied_in_order(x, None if x.is_meta else order_for(x, memory_format), _converted, kind, place)
 
 
 def _declare_conversion(name: str, kind: dtype) -> None:
     def convert(x: Tensor, *, memory_format: object = None) -> Tensor:
-        result = x if x._code == kind._code else x._to_meta(kind) if x.is_meta else _engine.cast(x, kind._code)
-        return result if memory_format is None else _in_format(result, memory_format)
+        if x._code == kind._code:
+            return x if memory_format is None else _in_format(x, memory_format)
+        if memory_format is None and x._order is None:  # the usual case, without further calls
+            return x._to_meta(kind) if x.is_meta else _engine.cast(x, kind._code)
+        return x.to(kind, memory_format=memory_format)
 
     detail = (" Nonzero elements become True.", " Fractions are rounded toward zero.", "", "")[kind._category]
     convert.__doc__ = f"Convert to {kind.name}.{detail}"
@@ -110,7 +114,7 @@ def type_as(x: Tensor, other: Tensor) -> Tensor:
 @op(function=False)
 def cpu(x: Tensor) -> Tensor:
     """Return a copy on the CPU, or this tensor if it is already there."""
-    return x if x._device is None else x._to("cpu")
+    return x if x._device is None else copied_in_order(x, x._order, to_device, None)
 
 
 @op(function=False)
@@ -147,15 +151,21 @@ def cuda(x: Tensor, device: DeviceLike = None, non_blocking: bool = False) -> Te
 
 @op()
 def clone(x: Tensor, *, memory_format: object = None) -> Tensor:
-    """Return a copy, which is contiguous unless `memory_format` names another order. Gradients flow through it to `x`."""
-    copy = _engine.cast(x, x._code)
-    return copy if memory_format is None else _in_format(copy, memory_format)
+    """Return a copy without gaps. Gradients flow through it to `x`.
+
+    Its axes lie in memory in the order of those of `x`, unless `memory_format` names another order.
+    """
+    if memory_format is None and x._order is None:  # the usual case, without further calls
+        return _engine.cast(x, x._code)
+    return copied_in_order(x, order_for(x, memory_format), _engine.cast, x._code)
 
 
 @op(function=False)
 def contiguous(x: Tensor, memory_format: object = None) -> Tensor:
     """Return this tensor if it is contiguous, or else a contiguous copy."""
-    return x if x._is_dense and memory_format is None else _in_format(x, memory_format or contiguous_format)
+    if memory_format is None:
+        return x if x._is_dense else _engine.cast(x, x._code)
+    return _in_format(x, memory_format)
 
 
 def _overwrite(x: Tensor, source: Operand) -> bool:

@@ -6,6 +6,7 @@ import typing
 
 from ..._core.placement import downloaded
 from .. import views
+from ..memory_order import row_major_copy
 from ..ops import Tensor
 from . import complex_numbers, shapes  # noqa: F401 - they declare the views
 from .table import FUNCTIONS, METHODS, op
@@ -16,9 +17,9 @@ def _declare_copy(name: str) -> None:
 
     def copy(x: Tensor, *args: typing.Any, **keywords: typing.Any) -> typing.Any:
         result = view(x, *args, **keywords)
-        return tuple(each.clone() for each in result) if isinstance(result, tuple) else result.clone()
+        return tuple(map(row_major_copy, result)) if isinstance(result, tuple) else row_major_copy(result)
 
-    copy.__doc__ = f"Like ``{name}``, but the result is always a copy."
+    copy.__doc__ = f"Like ``{name}``, but the result is always a contiguous copy."
     op(f"{name}_copy", method=name == "narrow")(copy)
 
 
@@ -29,8 +30,8 @@ for _name in ("as_strided diagonal expand narrow permute select split split_with
 
 @op(method=False)
 def alias_copy(x: Tensor) -> Tensor:
-    """Return a copy, like ``clone``."""
-    return x.clone()
+    """Return a contiguous copy."""
+    return row_major_copy(x)
 
 
 @op(function=False)

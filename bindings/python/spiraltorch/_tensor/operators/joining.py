@@ -11,6 +11,7 @@ from ... import _engine
 from ..._core.dtypes import bool_
 from ..._core.errors import ArgumentError
 from .. import views
+from ..memory_order import row_major_copy
 from ..ops import Tensor, _sizes
 from .primitives import Dims, Tensors, elementwise, integers, positions
 from .shapes import atleast_1d, atleast_2d, atleast_3d, meshgrid
@@ -111,7 +112,8 @@ def combinations(x: Tensor, r: int = 2, with_replacement: bool = False) -> Tenso
 def _repeat_axis(x: Tensor, axis: int, times: int, each_element: bool) -> Tensor:
     shape, cut = x._shape, axis + each_element
     outer, inner = math.prod(shape[:cut]), math.prod(shape[cut:])
-    return x.reshape(outer, 1, inner)._expand((outer, times, inner)).clone().reshape(*shape[:axis], shape[axis] * times, *shape[axis + 1:])
+    repeated = row_major_copy(x.reshape(outer, 1, inner)._expand((outer, times, inner)))
+    return repeated.reshape(*shape[:axis], shape[axis] * times, *shape[axis + 1:])
 
 
 @op(function=False)
@@ -123,7 +125,7 @@ def repeat(x: Tensor, *sizes: typing.Any, repeats: typing.Any = ()) -> Tensor:
     result = padded = x.reshape((1,) * (len(times) - x.ndim) + x._shape)
     for axis in reversed(range(len(times))):
         result = result if times[axis] == 1 else _repeat_axis(result, axis, times[axis], False)
-    return result.clone() if result is padded else result
+    return row_major_copy(result) if result is padded else result
 
 
 @op()
