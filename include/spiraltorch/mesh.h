@@ -79,7 +79,8 @@ ST_API st_status st_agent_connect(st_agent *agent, uint64_t neighbour);
 /*
  * Closes a link. If take_back is 0, updates received over it are kept, which is right for models. If it is 1, they are undone, so the
  * remaining agents converge to the mean of their own values (flow updating: Jesus, Baquero, Almeida 2015). A neighbor that reconnects then
- * undoes its side too. Errors: ST_E_ARGUMENT (no such link).
+ * undoes its side too. With 0, an agent that shares arrays keeps an unanswered request, which the neighbor may still apply. The next
+ * st_agent_connect then completes that exchange, so that the sum is conserved. Errors: ST_E_ARGUMENT (no such link).
  */
 ST_API st_status st_agent_drop(st_agent *agent, uint64_t neighbour, int32_t take_back);
 
@@ -173,6 +174,7 @@ ST_API st_status st_agent_get_neighbour(const st_agent *agent, int32_t index, st
  *         st_agent_begin_step(agent, data, updates, seconds);
  *         for each received message:   st_agent_read(agent, message, size);
  *         for each neighbor:           st_agent_write(...) and send, until the size is 0 or the neighbor's `awaits` is set
+ *         for each neighbor:           st_agent_write_progress(...) and send, unless the size is 0
  *         st_agent_end_step(agent, data);
  *         st_agent_get_info(agent, &info);
  *         updates = 0;
@@ -248,6 +250,13 @@ ST_API st_status st_agent_create_shared(st_context *context, int32_t count, cons
  */
 ST_API st_status st_agent_begin_step(st_agent *agent, void *const *data, int64_t updates, double now);
 ST_API st_status st_agent_end_step(st_agent *agent, void *const *data);
+
+/*
+ * Writes a short report of this agent's progress, or sets *size to 0 if the neighbor knows enough to catch up with it. Call it at the end
+ * of each step, after st_agent_write, and whatever `awaits` says. Otherwise a neighbor may wait for this agent while it takes no steps, as
+ * at a barrier. A lost report is not repeated. Errors: ST_E_ARGUMENT (no such link), ST_E_CAPACITY (nothing is modified).
+ */
+ST_API st_status st_agent_write_progress(st_agent *agent, uint64_t neighbour, void *message, int64_t capacity, int64_t *size);
 
 /*
  * st_agent_expect says whether a neighbor is still expected that has no link yet, such as a first caller. The first training step then

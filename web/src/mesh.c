@@ -64,6 +64,12 @@ WEB_EXPORT(agent_write) double web_agent_write(st_agent *agent, uint64_t id, voi
     return status == ST_OK ? (double)size : status;
 }
 
+WEB_EXPORT(agent_write_progress) double web_agent_write_progress(st_agent *agent, uint64_t id, void *message) {
+    int64_t size = 0;
+    const st_status status = st_agent_write_progress(agent, id, message, st_agent_message_size(agent), &size);
+    return status == ST_OK ? (double)size : status;
+}
+
 WEB_EXPORT(agent_read) st_status web_agent_read(st_agent *agent, const void *message, uint32_t size) {
     return st_agent_read(agent, message, size);
 }

@@ -275,7 +275,7 @@ export class Agent {
     }
 
     #exchange(peer, time, passed) {
-        const instance = this.#instance, { address } = this.#message;
+        const { exports } = this.#instance;
         peer.silence += passed;
         for (const frame of peer.dialer.inbox.splice(0)) this.#take(peer, frame);
         if (peer.id !== undefined && peer.silence > this.#patience) {
@@ -285,13 +285,19 @@ export class Agent {
         const link = this.#link(peer.id);
         if (!link) return;
         if (!link.awaits) Object.assign(peer, { due: 0, pause: FIRST_PAUSE });
-        if (time < peer.due) return;
-        Object.assign(peer, { due: time + Math.min(peer.pause, this.#patience / 4), pause: Math.min(2 * peer.pause, LONGEST_PAUSE) });
-        for (let size; (size = instance.exports.agent_write(this.#agent, peer.id, address)) !== 0;) {
-            if (size < 0) throw instance.failure(size);
-            peer.dialer.send(instance.view(Uint8Array, address, size).slice());
-            if (this.#link(peer.id).awaits) break;
+        if (time >= peer.due) {
+            Object.assign(peer, { due: time + Math.min(peer.pause, this.#patience / 4), pause: Math.min(2 * peer.pause, LONGEST_PAUSE) });
+            while (this.#send(peer, exports.agent_write) && !this.#link(peer.id).awaits);
         }
+        this.#send(peer, exports.agent_write_progress);
+    }
+
+    /** Sends the message that an export writes, and returns whether there was one. */
+    #send(peer, write) {
+        const instance = this.#instance, { address } = this.#message, size = write(this.#agent, peer.id, address);
+        if (size < 0) throw instance.failure(size);
+        if (size > 0) peer.dialer.send(instance.view(Uint8Array, address, size).slice());
+        return size > 0;
     }
 
     /** Handles a frame, or with null the end of a connection. */

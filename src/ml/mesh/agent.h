@@ -91,7 +91,7 @@ typedef enum st_adoption { ST_NO_ADOPTION, ST_AFTER_RESTART, ST_AS_NEWCOMER } st
 
 typedef struct st_link {
     uint64_t id;
-    int is_open;                      /* 0: dropped; only the way it was closed is remembered */
+    int is_open;                      /* 0: dropped; unless it is suspended, only the way it was closed is remembered */
     int asks, took_back;              /* flags for this side */
     st_link_name own, other;          /* other.number is 0 until it is known */
     uint64_t former[ST_FORMER_LIVES]; /* the peer's earlier incarnations, whose late messages are not applied */
@@ -117,6 +117,8 @@ typedef struct st_link {
     st_manifest manifest;
     st_round round;
     st_link_progress progress;
+    st_link_progress told;          /* what the peer knows of this agent's progress, if no message was lost */
+    int is_suspended, was_resumed;  /* it was dropped with an open request (peers.c); the peer has been silent since it was reopened */
     st_last_training last_training; /* outlasts a dropped link and a restart of the peer */
     st_lineage other_lineage;
     int has_declined, other_has_declined; /* to adopt the model of the opposite side */
@@ -204,7 +206,10 @@ void st_waiting_begin_step(st_agent *agent, double updates);
 /* Follows the neighbors, or ends the wait, as far as the links now allow. */
 void st_waiting_review(st_agent *agent);
 
-void st_waiting_write(const st_agent *agent, st_message_extension *extension);
+/* Whether a neighbor that went as far as this agent would have to wait, because it does not know how far that is. */
+int st_waiting_owes_report(const st_agent *agent, const st_link *link);
+
+void st_waiting_write(const st_agent *agent, st_link *link, st_message_extension *extension);
 void st_waiting_read(st_agent *agent, st_link *link, const st_message_extension *extension);
 
 /* Whether this agent or a neighbor has stopped training while another went on. */

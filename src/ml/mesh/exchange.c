@@ -140,7 +140,7 @@ static st_message_extension extension_for(const st_agent *agent, st_link *link) 
     if (st_agent_keeps_flow(agent)) extension.traits |= ST_KEEPS_FLOW;
     if (agent->has_trained) extension.traits |= ST_HAS_TRAINED;
     st_lineage_write(agent, link, &extension);
-    st_waiting_write(agent, &extension);
+    st_waiting_write(agent, link, &extension);
     return extension;
 }
 
@@ -154,18 +154,44 @@ static int64_t write_probe(const st_agent *agent, st_link *link, void *message) 
     return sizeof header;
 }
 
-st_status st_agent_write(st_agent *agent, uint64_t neighbour, void *message, int64_t capacity, int64_t *size) {
-    ST_PLAIN_FLOATS;
-    if (agent == NULL || size == NULL) return st_fail(ST_E_ARGUMENT, "agent or size is NULL");
+/* Validates the arguments of a write. Returns NULL for ST_E_ARGUMENT. */
+static st_link *begin_write(const st_agent *agent, uint64_t neighbour, int64_t *size) {
+    if (agent == NULL || size == NULL) {
+        st_fail(ST_E_ARGUMENT, "agent or size is NULL");
+        return NULL;
+    }
     *size = 0;
     st_link *link = st_link_find(agent, neighbour);
-    if (link == NULL)
-        return st_fail(ST_E_ARGUMENT, "neighbour: %llu is not linked to this agent; connect first", (unsigned long long)neighbour);
+    if (link == NULL) st_fail(ST_E_ARGUMENT, "neighbour: %llu is not linked to this agent; connect first", (unsigned long long)neighbour);
+    return link;
+}
+
+static st_status refuse_capacity(const st_agent *agent, int64_t capacity) {
+    return st_fail(ST_E_CAPACITY, "capacity: %lld bytes; a message may have %lld", (long long)capacity,
+                   (long long)st_agent_message_size(agent));
+}
+
+st_status st_agent_write_progress(st_agent *agent, uint64_t neighbour, void *message, int64_t capacity, int64_t *size) {
+    ST_PLAIN_FLOATS;
+    st_link *link = begin_write(agent, neighbour, size);
+    if (link == NULL) return ST_E_ARGUMENT;
+    if (!st_waiting_owes_report(agent, link)) return ST_OK;
+    if (message == NULL || capacity < st_agent_message_size(agent)) return refuse_capacity(agent, capacity);
+    const st_message_header header = header_for(agent, link, ST_HELLO);
+    const st_message_extension extension = extension_for(agent, link);
+    memcpy(message, &header, sizeof header);
+    memcpy((char *)message + sizeof header, &extension, sizeof extension);
+    *size = sizeof header + sizeof extension;
+    return ST_OK;
+}
+
+st_status st_agent_write(st_agent *agent, uint64_t neighbour, void *message, int64_t capacity, int64_t *size) {
+    ST_PLAIN_FLOATS;
+    st_link *link = begin_write(agent, neighbour, size);
+    if (link == NULL) return ST_E_ARGUMENT;
     const int kind = kind_for(agent, link);
     if (kind < 0 && link->probed.number == 0) return ST_OK;
-    if (message == NULL || capacity < st_agent_message_size(agent))
-        return st_fail(ST_E_CAPACITY, "capacity: %lld bytes; a message may have %lld", (long long)capacity,
-                       (long long)st_agent_message_size(agent));
+    if (message == NULL || capacity < st_agent_message_size(agent)) return refuse_capacity(agent, capacity);
     if (link->probed.number != 0) {
         *size = write_probe(agent, link, message);
         return ST_OK;
@@ -321,6 +347,7 @@ static st_status hear(st_agent *agent, st_link *link, const st_message *message,
     const st_message_header *header = &message->header;
     const int is_new = !is_same(header->sender, link->other), other_asks = header->flags & ST_ASKS;
     if (!meet(agent, link, header)) return ST_OK;
+    link->was_resumed = 0;
     link->has_met |= !link->is_refused && !is_for_earlier_life(agent, header);
     const int yields = link->asks && other_asks && link->exchanges == 0 && link->id < agent->options.id;
     if (yields) {

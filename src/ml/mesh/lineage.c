@@ -223,5 +223,6 @@ void st_agent_finish_joining(st_agent *agent, st_link *source) {
     source->adoption = ST_NO_ADOPTION;
     source->has_declined = 1;
     for (size_t i = 0; i < agent->link_count && was_rejoining; i++)
-        if (agent->links[i].is_open && &agent->links[i] != source) st_link_restart(agent, &agent->links[i]);
+        if ((agent->links[i].is_open || agent->links[i].is_suspended) && &agent->links[i] != source)
+            st_link_restart(agent, &agent->links[i]);
 }

@@ -16,6 +16,8 @@
  *     MANIFEST         `entries` of st_manifest_entry: the sender's arrays
  *     PIECE_REQUEST    `entries` of st_run, then the values of each run (none with ST_FETCH)
  *     PIECE_RESPONSE   the same runs, with the moves that the responder applied (its values with ST_COPY)
+ *
+ * A HELLO with the extension serves as a report of progress between exchanges (waiting.c).
  */
 #ifndef ST_MESH_MESSAGE_H
 #define ST_MESH_MESSAGE_H

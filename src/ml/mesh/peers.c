@@ -21,7 +21,10 @@ static st_link *find_place(st_agent *agent, uint64_t id) {
         if (agent->links[i].id == id) return &agent->links[i];
         if (!agent->links[i].is_open && any == NULL) any = &agent->links[i];
     }
-    if (agent->link_count < agent->link_room) any = &agent->links[agent->link_count++];
+    if (agent->link_count < agent->link_room)
+        any = &agent->links[agent->link_count++];
+    else if (any != NULL)
+        st_link_clear(agent, any, 0); /* it may be suspended */
     if (any != NULL) *any = (st_link){.id = id};
     return any;
 }
@@ -66,7 +69,8 @@ void st_link_clear(st_agent *agent, st_link *link, int take_back) {
     link->has_declined = link->other_has_declined = link->is_waiting = link->waits = link->is_refused = link->is_newcomer = 0;
     link->is_extended = link->is_sparse = link->owes_manifest = 0;
     link->other_traits = link->other_revision = link->other_seen = 0;
-    link->progress = (st_link_progress){.state = ST_UNTRACKED};
+    link->progress = link->told = (st_link_progress){.state = ST_UNTRACKED};
+    link->is_suspended = link->was_resumed = 0;
     link->exchanges = 0;
     link->awaits = link->other_joins = link->other_calm = 0;
     link->owes = -1;
@@ -95,6 +99,29 @@ st_status st_link_prepare(const st_agent *agent, st_link *link, size_t said, int
     return st_fail(ST_E_MEMORY, "no memory for the link to agent %llu", (unsigned long long)link->id);
 }
 
+/*
+ * A neighbor that was only busy will still apply the request that it has not answered. If this agent forgot the request, it would never
+ * subtract that move, and the sum of all values would change. So a dropped link keeps such an exchange, and connecting again completes it.
+ * A peer that stays silent then too may be another program by now, which needs a new handshake.
+ */
+static int should_suspend(const st_link *link) {
+    const int has_open_request = link->awaits || link->round.number > link->exchanges;
+    return link->asks && has_open_request && st_link_averages(link) && !link->was_resumed;
+}
+
+static void suspend(st_link *link) {
+    link->is_suspended = 1;
+    link->progress = link->told = (st_link_progress){.state = ST_UNTRACKED};
+    link->residual = link->round.residual = INFINITY;
+    link->other_calm = 0;
+}
+
+static void resume(st_link *link) {
+    link->is_suspended = 0;
+    link->is_open = link->was_resumed = 1;
+    st_round_resend(link);
+}
+
 st_status st_agent_connect(st_agent *agent, uint64_t neighbour) {
     ST_PLAIN_FLOATS;
     st_link *link = NULL;
@@ -102,6 +129,11 @@ st_status st_agent_connect(st_agent *agent, uint64_t neighbour) {
     if (neighbour == agent->options.id)
         return st_fail(ST_E_ARGUMENT, "neighbour: %llu is this agent's own id", (unsigned long long)neighbour);
     if (st_link_find(agent, neighbour) != NULL) return ST_OK;
+    for (size_t i = 0; i < agent->link_count; i++) {
+        if (agent->links[i].id != neighbour || !agent->links[i].is_suspended) continue;
+        resume(&agent->links[i]);
+        return ST_OK;
+    }
     const st_status status = st_link_open(agent, neighbour, &link);
     if (link != NULL) link->asks = 1;
     return status;
@@ -113,7 +145,10 @@ st_status st_agent_drop(st_agent *agent, uint64_t neighbour, int32_t take_back) 
     if (link == NULL) return st_fail(ST_E_ARGUMENT, "neighbour: %llu is not linked to this agent", (unsigned long long)neighbour);
     if (take_back && !st_agent_keeps_flow(agent)) return st_fail(ST_E_ARGUMENT, "take_back: needs sharing.takes_back at creation");
     if (take_back && agent->arrays != NULL && !agent->is_in_step) return st_fail(ST_E_STATE, "call st_agent_begin_step first");
-    st_link_clear(agent, link, take_back);
+    if (!take_back && should_suspend(link))
+        suspend(link);
+    else
+        st_link_clear(agent, link, take_back);
     link->is_open = 0;
     link->took_back = take_back != 0;
     st_waiting_review(agent);

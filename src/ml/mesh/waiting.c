@@ -13,6 +13,10 @@
  * A stride at most halves from one report to the next. Otherwise two agents on a slow link can fall into a cycle of long and short strides,
  * in which they mostly wait. An agent that is not ahead never waits, so the hindmost one can always go on.
  *
+ * Between exchanges, an agent reports its progress by itself once it is two of its strides beyond its last report. So a neighbor can always
+ * catch up with it, even if it now waits for that neighbor by other means, such as a barrier. Each such report at least doubles the stride,
+ * so a silent neighbor gets few of them.
+ *
  * If a neighbor is behind when it is first heard, that lag is excused. The excuse shrinks by half of the neighbor's advance, so it catches
  * up while this agent goes at half its speed.
  *
@@ -46,6 +50,10 @@ static double stride_of(const st_link_progress *other) { return fmax(other->stri
 
 static double limit_of(const st_link_progress *other) { return other->reported + other->excused + MAX_LEAD * stride_of(other); }
 
+static int has_reached_limit(double progress, const st_link_progress *other) {
+    return progress > other->reported && progress >= limit_of(other) - ROUNDING * stride_of(other);
+}
+
 static void follow(st_agent *agent) {
     double foremost = 0, limit = INFINITY;
     if (!agent->progress.is_following) return;
@@ -73,10 +81,7 @@ static void record_training(st_agent *agent, double updates) {
 static int is_held_by(const st_agent *agent, const st_link *link) {
     const st_link_progress *other = &link->progress;
     if (!link->is_open || link->is_refused || other->state == ST_GIVEN_UP) return 0;
-    if (other->state == ST_TRACKED) {
-        const double progress = st_waiting_progress(agent);
-        return progress > other->reported && progress >= limit_of(other) - ROUNDING * stride_of(other);
-    }
+    if (other->state == ST_TRACKED) return has_reached_limit(st_waiting_progress(agent), other);
     /* A running agent does not wait for a newcomer's handshake. Version 1 has no progress to wait for. */
     const int has_version_1 = link->other.number != 0 && !link->is_extended;
     return agent->options.joins || (!agent->is_running && !has_version_1);
@@ -149,10 +154,27 @@ static double largest_step(const st_agent *agent) {
     return step;
 }
 
-void st_waiting_write(const st_agent *agent, st_message_extension *extension) {
+static double next_stride(const st_link_progress *known, double advance) {
+    return known->state == ST_TRACKED ? fmax(advance, known->stride / 2) : 0;
+}
+
+int st_waiting_owes_report(const st_agent *agent, const st_link *link) {
+    return link->is_extended && st_link_averages(link) && has_reached_limit(st_waiting_progress(agent), &link->told);
+}
+
+void st_waiting_write(const st_agent *agent, st_link *link, st_message_extension *extension) {
     extension->progress = st_waiting_progress(agent);
     extension->step = agent->progress.is_following ? largest_step(agent) : agent->progress.step;
     extension->last = agent->progress.last;
+
+    /* Repeat what st_waiting_read does on the other side. An excused lag only adds to the limit, and is left out. */
+    st_link_progress *told = &link->told;
+    const double advance = extension->progress - told->reported;
+    if (!st_link_averages(link)) return;
+    if (advance > 0) told->stride = next_stride(told, advance);
+    told->reported = extension->progress;
+    told->step = extension->step;
+    told->state = ST_TRACKED;
 }
 
 void st_waiting_read(st_agent *agent, st_link *link, const st_message_extension *extension) {
@@ -168,7 +190,7 @@ void st_waiting_read(st_agent *agent, st_link *link, const st_message_extension 
     if (!st_link_averages(link) || (advance == 0 && other->state != ST_UNTRACKED)) return;
     const double lag = fmax(st_waiting_progress(agent) - other->reported, 0);
     const int was_tracked = other->state == ST_TRACKED;
-    other->stride = was_tracked ? fmax(advance, other->stride / 2) : 0;
+    other->stride = next_stride(other, advance);
     other->excused = was_tracked ? fmin(fmax(other->excused - advance / 2, 0), lag) : lag;
     other->advanced_at = agent->now;
     other->state = ST_TRACKED;

@@ -117,6 +117,24 @@ def test_an_interrupted_wait_loses_nothing(make, monkeypatch):
     assert value[0] == agent.progress == 2
 
 
+@pytest.mark.parametrize("part", [1, 0.5])
+def test_a_barrier_between_steps_stalls_nobody_and_loses_no_update(make, part):
+    values, barrier = numpy.zeros((2, 2)), threading.Barrier(2, timeout=HANG_SECONDS / 2)
+
+    def train(agent):
+        pauses = numpy.random.default_rng(agent.id)
+        for _ in range(40):
+            for _ in range(10):
+                time.sleep(pauses.uniform(0, 0.0005) * (1 + agent.id))
+                values[agent.id, agent.id] += 1
+                agent.step()
+            barrier.wait()
+        agent.settle()
+
+    in_threads(train, star(make, values, [10, 10], part=part))
+    assert 2 * values == pytest.approx(400, abs=1e-3)
+
+
 def test_agents_in_one_thread_never_wait(make):
     values = numpy.zeros((3, 1))
     agents = star(make, values, (1, 1, 1), joins=False)

@@ -32,7 +32,7 @@ typedef struct site {
     float weights[WEIGHTS];
     double optimum, epochs; /* it trains until its progress is `epochs`, and then relays */
     int period, wakes;      /* the rounds of a training step; the round of its next call */
-    int updates, refusals, asked_at;
+    int updates, refusals, reports, asked_at;
     size_t queued;
     packet inbox[INBOX];
 } site;
@@ -92,16 +92,25 @@ static void receive(site *self) {
     self->queued = kept;
 }
 
+typedef st_status message_writer(st_agent *agent, uint64_t neighbour, void *message, int64_t capacity, int64_t *size);
+
+static void send_to(site *self, uint64_t id, message_writer *write) {
+    site *recipient = &net.sites[id];
+    packet sent = {.due = net.round + net.delay};
+    CHECK(write(self->agent, id, sent.bytes, MESSAGE_BYTES, &sent.size));
+    self->reports += sent.size > 0 && write == st_agent_write_progress;
+    if (sent.size > 0 && recipient->queued < INBOX && !st_random_chance(&net.random, net.loss, 100))
+        recipient->inbox[recipient->queued++] = sent;
+}
+
 static void transmit(site *self) {
     st_neighbour_info link = {.struct_size = sizeof link};
     for (int32_t i = 0; st_agent_get_neighbour(self->agent, i, &link) == ST_OK; i++) {
-        if (link.awaits && net.round < self->asked_at + 3 * net.delay + 7) continue;
-        if (link.is_asked) self->asked_at = net.round;
-        site *recipient = &net.sites[link.id];
-        packet sent = {.due = net.round + net.delay};
-        CHECK(st_agent_write(self->agent, link.id, sent.bytes, MESSAGE_BYTES, &sent.size));
-        if (sent.size > 0 && recipient->queued < INBOX && !st_random_chance(&net.random, net.loss, 100))
-            recipient->inbox[recipient->queued++] = sent;
+        if (!link.awaits || net.round >= self->asked_at + 3 * net.delay + 7) {
+            if (link.is_asked) self->asked_at = net.round;
+            send_to(self, link.id, st_agent_write);
+        }
+        send_to(self, link.id, st_agent_write_progress);
     }
 }
 
@@ -200,6 +209,89 @@ static void test_a_slow_link_widens_the_lead(void **state) {
     net.delay = 20;
     for (int id = 0; id < 2; id++) start(id, 100, 40);
     assert_true(finish() < 1.2 * 4000);
+}
+
+/* Lets each agent step until it has reached its epoch and need not wait, and then no more. Returns the rounds that this took. */
+static int run_to_barrier(int count, int epoch) {
+    const int first = net.round;
+    for (int id = 0; id < count; id++) {
+        net.sites[id].epochs = epoch;
+        net.sites[id].period = 1 + (int)st_random_below(&net.random, 3);
+    }
+    for (int is_running = 1; is_running; net.round++) {
+        is_running = 0;
+        for (int id = 0; id < count; id++) {
+            if (!has_work(id) && !info_of(id).must_wait) continue;
+            is_running = 1;
+            if (net.sites[id].wakes <= net.round) step(id);
+        }
+    }
+    return net.round - first;
+}
+
+static void test_a_barrier_stalls_nobody(void **state) {
+    (void)state;
+    for (int variant = 0; variant < 12; variant++) {
+        const int count = 2 + variant % 3;
+        reset();
+        net.delay = variant / 3;
+        for (int id = 0; id < count; id++) start(id, 10 - 3 * (id % 2), 0);
+        for (int epoch = 1; epoch <= 100; epoch++) assert_in_range(run_to_barrier(count, epoch), 1, 500);
+    }
+}
+
+static void test_a_silent_neighbor_gets_few_reports(void **state) {
+    (void)state;
+    reset();
+    site *fast = start_with(0, (st_sharing_options){.share = 100, .never_waits = 1}, 0, 0, 1);
+    fast->epochs = 100;
+    start(1, 100, 100);
+    run(100);
+    net.sites[1].wakes = MAX_ROUNDS;
+    fast->reports = 0;
+    run(4000);
+    assert_in_range(fast->reports, 1, 12);
+
+    int64_t size;
+    char message[MESSAGE_BYTES];
+    assert_int_equal(st_agent_write_progress(fast->agent, 7, message, sizeof message, &size), ST_E_ARGUMENT);
+    assert_int_equal(st_agent_write_progress(NULL, 1, message, sizeof message, &size), ST_E_ARGUMENT);
+}
+
+/* The responder is busy, and reads the request only after the requester has dropped the link. */
+static void test_a_timeout_during_an_exchange_loses_no_update(void **state) {
+    (void)state;
+    reset();
+    start(0, 10, 1);
+    start(1, 10, 1);
+    finish();
+    net.sites[0].wakes = net.round + 100;
+    net.sites[1].weights[COUNTER] += 1000;
+    run(50);
+    CHECK(st_agent_drop(net.sites[1].agent, 0, 0));
+    assert_int_equal(info_of(1).neighbours, 0);
+    run(100);
+    CHECK(st_agent_connect(net.sites[1].agent, 0));
+    run(200);
+    assert_near(weight(0, COUNTER), 510, 0.01);
+    assert_near(weight(1, COUNTER), 510, 0.01);
+}
+
+static void test_a_second_timeout_starts_a_new_handshake(void **state) {
+    (void)state;
+    st_neighbour_info link = {.struct_size = sizeof link};
+    reset();
+    start(0, 10, 1);
+    start(1, 10, 1);
+    finish();
+    net.sites[0].wakes = MAX_ROUNDS;
+    for (int timeouts = 1; timeouts <= 2; timeouts++) {
+        run(50);
+        CHECK(st_agent_drop(net.sites[1].agent, 0, 0));
+        CHECK(st_agent_connect(net.sites[1].agent, 0));
+        CHECK(st_agent_get_neighbour(net.sites[1].agent, 0, &link));
+        assert_int_equal(link.version, timeouts == 1 ? ST_EXTENDED_VERSION : 0);
+    }
 }
 
 /* Their shares give the same progress by different roundings. */
@@ -433,6 +525,10 @@ int main(void) {
         cmocka_unit_test(test_the_slowest_of_a_long_chain_never_waits),
         cmocka_unit_test(test_the_lead_is_two_strides),
         cmocka_unit_test(test_a_slow_link_widens_the_lead),
+        cmocka_unit_test(test_a_barrier_stalls_nobody),
+        cmocka_unit_test(test_a_silent_neighbor_gets_few_reports),
+        cmocka_unit_test(test_a_timeout_during_an_exchange_loses_no_update),
+        cmocka_unit_test(test_a_second_timeout_starts_a_new_handshake),
         cmocka_unit_test(test_followers_hold_up_nobody),
         cmocka_unit_test(test_no_wait_outlasts_the_patience),
         cmocka_unit_test(test_the_first_step_waits_for_an_expected_caller),

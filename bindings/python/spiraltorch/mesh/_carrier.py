@@ -18,7 +18,7 @@ from ._dialing import Dialing
 from ._websockets import Access, Listener
 from .keys import Key, is_loopback, load_zmq, own_key, public_keys, secret_key
 
-_QUEUE = 4  # frames that may wait in a connection, each way, besides the pieces of one exchange; further ones are lost and resent
+_QUEUE = 8  # frames that may wait in a connection, each way, besides the pieces of one exchange; further ones are lost and resent
 PIECE = 1 << 17  # ST_AGENT_PIECE
 _LARGEST_PIECE = 4 << 20  # bytes: above any piece or manifest, which are all that browsers send
 _SLACK = 1024  # bytes beyond a message: for the handshake, the cipher and a refusal's text

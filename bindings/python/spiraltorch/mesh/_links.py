@@ -144,6 +144,8 @@ class Links:
                 other.due, other.pause = 0.0, _FIRST_PAUSE
             if self._is_due(other):
                 self._flush(each, other.route)
+            if size := _engine.agent_write_progress(self.core, each, self.message):
+                self._send_message(other.route, self.message[:size])
 
     def _report_rejected_key(self) -> None:
         if self.carrier.rejected_keys and not self._has_reported_key:

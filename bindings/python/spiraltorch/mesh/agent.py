@@ -247,8 +247,8 @@ class Agent:
         It waits, and keeps exchanging, while this agent is about two exchanges ahead of a neighbor. The first training step also waits for
         the neighbors to answer, and for a first caller. No wait outlasts `patience` without progress. Agents of one mesh that are stepped
         by the same thread never wait. If a thread trains several models, only one agent waits: that with the lowest `run`, then the
-        smallest model, then the one created first. Do not wait for another agent by other means, such as a barrier, without calling
-        `settle` first.
+        smallest model, then the one created first. Between steps, agents may also meet at a barrier, if they have the same
+        `progress` there.
 
         updates: the number of optimizer steps since the last call. With 0, the agent only relays, and holds up nobody.
 

@@ -161,16 +161,21 @@ static PyObject *wants(PyObject *module, PyObject *arguments) {
     return PyArg_ParseTuple(arguments, "O&i", read_agent, &agent, &index) ? PyBool_FromLong(st_agent_wants(agent, index)) : NULL;
 }
 
-static PyObject *write_message(PyObject *module, PyObject *arguments) {
+typedef st_status message_writer(st_agent *agent, uint64_t neighbour, void *message, int64_t capacity, int64_t *size);
+
+static PyObject *write_with(message_writer *write, PyObject *module, PyObject *arguments) {
     st_agent *agent;
     unsigned long long id;
     Py_buffer message;
     int64_t size;
     if (!PyArg_ParseTuple(arguments, "O&Kw*", read_agent, &agent, &id, &message)) return NULL;
-    const st_status status = st_agent_write(agent, id, message.buf, message.len, &size);
+    const st_status status = write(agent, id, message.buf, message.len, &size);
     PyBuffer_Release(&message);
     return status == ST_OK ? PyLong_FromLongLong(size) : st_py_raise(st_py_state_of(module), status);
 }
+
+static PyObject *write_message(PyObject *module, PyObject *arguments) { return write_with(st_agent_write, module, arguments); }
+static PyObject *write_progress(PyObject *module, PyObject *arguments) { return write_with(st_agent_write_progress, module, arguments); }
 
 static PyObject *read_message(PyObject *module, PyObject *arguments) {
     st_agent *agent;
@@ -228,6 +233,7 @@ PyMethodDef st_py_agent_functions[] = {
     {"agent_end_wait", end_wait, METH_O, "End the agent's wait for its neighbors."},
     {"agent_wants", wants, METH_VARARGS, "Return whether a frozen array differs from a neighbor's, or a neighbor needs it."},
     {"agent_write", write_message, METH_VARARGS, "Write the next message for a neighbor to a buffer, and return its size."},
+    {"agent_write_progress", write_progress, METH_VARARGS, "The same for a report of progress, if one is due."},
     {"agent_read", read_message, METH_VARARGS, "Process a received message."},
     {"agent_sender", sender, METH_O, "Return a message's sender id and incarnation."},
     {"agent_settle", settle, METH_VARARGS, "Announce that training has ended or resumed."},
