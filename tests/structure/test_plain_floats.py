@@ -14,7 +14,7 @@ NEED_NONE = {
     "frees": r"\w+_(destroy|close|free|discard|release|clear|forget|forget_gradient)",
     "finds something, or gives what an object holds":
         r"\w+_(at|find|name|info|status|counts?|dtype)|st_value_(hold|read|gradient|changed|want_gradient|is_leaf)"
-        r"|st_tape_(borrow|on_fallback|use_threads_of)|st_value_(data|device|fingerprint|share|share_gradient|view|lend|node|node_input)"
+        r"|st_tape_(borrow|on_fallback|use_threads_of)|st_value_(data|device|fingerprint|share|share_gradient|view|lend|node|node_\w+)"
         r"|st_delimited_(text|line|rewind)|st_fft_choice|st_tensor_(size|view)|st_table_unknown|st_gpu_address|st_features"
         r"|st_gpu_allow_tuning",
     "goes by integers": r"st_view_(check|index)|st_topos_guard_(depth|volume)|st_(fft|spiralk)_workspace|st_stream_ready|st_fresh_seed"
@@ -24,7 +24,7 @@ NEED_NONE = {
                    r"|st_table_(installed_path|check_install|remove_installed)",
     "only links values, or copies their elements":
         r"st_tape_(create_shared|at_fork|set_\w+)|st_value_(expand|flip|diagonal|unfold|as_strided|reinterpret|storage|write|rebase)"
-        r"|st_value_(copy_gradient|callback|callback_output|add_hook|redirect|visit_callbacks)",
+        r"|st_value_(copy_gradient|callback|callback_output|add_hook|redirect|relocate|visit_callbacks)",
     "notes names": r"st_trace_(end|note_path)",
     "hands a lock over": r"st_index_(suspend|resume)",
     "leaves numbers to st_format_element": r"st_json_\w+",
