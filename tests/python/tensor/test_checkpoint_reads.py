@@ -59,6 +59,7 @@ WRONG: dict[str, Variant] = {
     "noise before an activation": lambda x, n: (x + noise(n)).tanh(),
     "noise before pooling": lambda x, n: functional.max_pool2d((x + 9 * noise(n))[None], 2),
     "noise before a quantile": lambda x, n: (x + 9 * noise(n)).quantile(0.3, 1),
+    "level of a quantile": lambda x, n: x.quantile(0.1 * n, 1),
     "operation": lambda x, n: x.sin() if n == 1 else x.cos(),
     "operation that reads nothing": lambda x, n: x + 1 if n == 1 else -x,
     "order of operands": lambda x, n: st.sub(*(x, x.t())[::3 - 2 * n]),

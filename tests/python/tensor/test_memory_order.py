@@ -69,7 +69,8 @@ def test_a_copy_has_the_gradient_of_a_write_to_its_view() -> None:
 
 
 @pytest.mark.parametrize("operator", [lambda x: x * 2, lambda x: x.repeat(1, 1), lambda x: x.repeat(2, 1), st.alias_copy,
-                                      lambda x: st.t_copy(x.t()), st.Tensor.contiguous, lambda x: x.view(-1)])
+                                      lambda x: st.t_copy(x.t()), st.Tensor.contiguous, lambda x: x.view(-1),
+                                      lambda x: st.view_as_complex(x[:, :2])])
 def test_other_results_are_row_major(operator: Function) -> None:
     assert operator(block()[0].t()).is_contiguous()
 

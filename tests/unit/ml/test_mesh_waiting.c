@@ -266,7 +266,7 @@ static void test_a_timeout_during_an_exchange_loses_no_update(void **state) {
     start(1, 10, 1);
     finish();
     net.sites[0].wakes = net.round + 100;
-    net.sites[1].weights[COUNTER] += 1000;
+    net.sites[0].weights[COUNTER] += 1000;
     run(50);
     CHECK(st_agent_drop(net.sites[1].agent, 0, 0));
     assert_int_equal(info_of(1).neighbours, 0);
