@@ -441,7 +441,8 @@ static void relocate(st_tape *tape, st_storage *storage, st_storage *former, cha
     const int is_taken = st_lock_take(graph, &graph->lock);
     *former = *storage;
     former->holders = 1;
-    former->saved = former->sharers = former->owner = NULL;
+    former->saved = former->sharers = NULL;
+    former->owner = NULL;
     for (st_value *value = storage->sharers, *next; value != NULL; value = next) {
         next = value->next_sharer;
         /* A value that another thread is freeing has read its storage already. */
