@@ -5,7 +5,7 @@ set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
 ci_parts="scaling dask lint syntax asan web"
-package_parts="oldest newest examples mpi models package r docs nvrtc minimal"
+package_parts="bare newest examples mpi models package r docs nvrtc minimal"
 other_parts="compilers isa swiftshader firefox openmpi spark r-checks windows macos tsan fuzz arm selection avx512 coverage"
 
 usage() {
@@ -13,7 +13,7 @@ usage() {
 usage: sh ./test.sh [quick | medium | ci | all | PART...]
   quick    the default; builds for this machine's CPU, and runs the short tests of: $quick_parts
   medium   also their slower tests, for all instruction sets
-  ci       more cases of these, against current NumPy and PyTorch (a 6 GB download), and: $ci_parts
+  ci       more cases of these, against PyTorch and other libraries (a 6 GB download), and: $ci_parts
   all      every case of these, and: $package_parts
            $other_parts
   PART...  every case of the named parts
@@ -43,10 +43,8 @@ all) labels='.*' ;;
     parts=$* labels=$(echo "$*" | tr ' ' '|')
     ;;
 esac
-if wanted structure released cli python wgpu gpu-sim examples mpi dask spark models web docs lint; then parts="$parts peers"; fi
-# ASan's Python tests, which `ci` leaves out, use Debian's PyTorch and its like (1.2 GB).
+if wanted structure released cli python wgpu gpu-sim examples mpi dask spark models web docs lint asan; then parts="$parts peers"; fi
 dependencies=$parts
-if wanted oldest || { wanted asan && [ "$labels" != ci ]; }; then dependencies="$parts debian-peers"; fi
 # Of `web`, `ci` has only the C tests in WebAssembly, which need no browser.
 if wanted web && [ "$labels" != ci ]; then dependencies="$dependencies chromium"; fi
 
@@ -55,10 +53,7 @@ if wanted web && [ "$labels" != ci ]; then dependencies="$dependencies chromium"
 unset PYTHONPATH $(sh tools/variables_to_clear.sh | grep -vx TERM)
 # shellcheck disable=SC2086 # a list of words
 sh tools/install_deps.sh $dependencies || give_up "The packages that the tests need could not be installed."
-for ST_PYTHON in /usr/bin/python3 "$(command -v python3)" ''; do
-    "$ST_PYTHON" -c 'import sys, numpy, pytest; sys.exit(sys.version_info < (3, 11))' 2>/dev/null && break
-done
-[ -n "$ST_PYTHON" ] || give_up "Python 3.11 or later is required, with numpy and pytest. Activate an environment whose python3 has them."
+ST_PYTHON=$(sh tools/get_test_python.sh) || give_up "The Python environment of the tests could not be made."
 . tools/cache.sh
 . tools/progress.sh
 . tools/build_tools.sh
@@ -110,7 +105,9 @@ if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|sele
         "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON" "-DST_TEST_NEWEST=$newest"
 fi
 [ "$labels" != ci ] || target=ci_tests isas=portable,native
-if wanted asan; then run asan -DST_MPI=OFF "-DST_ISAS=$isas" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"; fi
+if wanted asan; then
+    run asan -DST_MPI=OFF "-DST_ISAS=$isas" "-DST_TEST_PEERS=$peers" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"
+fi
 if wanted tsan; then run tsan -DST_MPI=OFF; fi
 if wanted fuzz; then run fuzz $strict; fi
 if wanted arm; then run aarch64 $strict; fi

@@ -141,8 +141,8 @@ endfunction()
 
 # st_add_pytest(PART/NAME ARGS path... [PYTHON peers|system|bare|newest] [options]): one pytest process.
 #   peers    the reference environment (default); without ST_TEST_PEERS it means bare, but with pandas
-#   system   the system's Python and its packages
-#   bare     the system's Python with optional packages hidden
+#   system   ST_TEST_PYTHON and its packages
+#   bare     ST_TEST_PYTHON with optional packages hidden
 #   newest   ST_TEST_NEWEST: the newest Python, with tests/requirements-newest.txt
 function(st_add_pytest name)
     cmake_parse_arguments(PARSE_ARGV 1 arg "" "PYTHON" "")

@@ -156,9 +156,7 @@ if(TARGET spiraltorch_python)
     foreach(folder IN LISTS python_test_folders ITEMS interop)
         file(GLOB files RELATIVE "${PROJECT_SOURCE_DIR}" CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/tests/python/${folder}/test_*.py")
         st_add_pytest(python/${folder} ARGS ${files} SIZE quick COST 150)
-        # Debian's versions are the oldest that are supported; and without optional packages, tests must skip rather than fail.
-        st_add_pytest(oldest/${folder} ARGS ${files} PYTHON system COST 20)
-        st_add_pytest(oldest/bare/${folder} ARGS ${files} PYTHON bare COST 10)
+        st_add_pytest(bare/${folder} ARGS ${files} PYTHON bare COST 10) # without optional packages, tests must skip rather than fail
         set(files_of_${folder} ${files})
     endforeach()
     if(ST_TEST_NEWEST)
@@ -213,7 +211,6 @@ if(TARGET spiraltorch_python)
         st_add_pytest(gpu-sim/libraries ARGS tests/gpu_libraries NEEDS gpu_libraries COST 60
             ENV "ST_TEST_GPU_LIBRARIES=${test_cache}/gpu-libraries")
     endif()
-    st_add_pytest(oldest/dask ARGS tests/python/clusters PYTHON system COST 20)
     st_add_pytest(dask/clusters ARGS tests/python/clusters SIZE ci COST 150)
     # These need no download, and guard against results from guessed settings.
     st_add_pytest(python/offline_models ARGS tests/python/pretrained/test_hub.py -k "guess or partial or adapter" SIZE ci COST 10)
@@ -250,9 +247,6 @@ st_add_test(setup/clusters COMMAND sh tools/get_clusters.sh SETUP clusters)
 st_add_pytest(openmpi/library ARGS tests/mpi/test_mpi.py -k openmpi PYTHON bare NEEDS clusters PARALLEL ENV "ST_TEST_OPENMPI=${clusters}")
 if(TARGET spiraltorch_python)
     st_add_pytest_files(spark tests/spark/test_*.py NEEDS clusters PARALLEL COST 90 ENV "ST_TEST_SPARK=${clusters}")
-    st_add_test(setup/oldest_spark COMMAND sh tools/get_clusters.sh oldest-spark SETUP oldest_spark)
-    st_add_pytest(spark/oldest ARGS tests/spark/test_spark.py PYTHON system NEEDS oldest_spark PARALLEL COST 90
-        ENV "ST_TEST_SPARK=${test_cache}/oldest-spark" JAVA_HOME=/usr/lib/jvm/default-java) # Debian's 17; Spark 3.5 fails on Java 25
 endif()
 st_add_test(setup/zig COMMAND sh tools/get_zig.sh SETUP zig)
 st_add_pytest_files(package tests/package/test_*.py EXCEPT "^test_(minimal|quickstart|recipes|wheel)$" PYTHON system NEEDS zig COST 10)

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # install_deps.sh [PART...] - installs the Debian packages that the build and the quick tests need, and those of the named parts of
-# test.sh. The part `peers` stands for the libraries and data of optional features, `debian-peers` for Debian's PyTorch, SciPy and
-# Dask, and `chromium` for the browser of `web`. Needs no network if nothing is missing.
+# test.sh. The part `peers` stands for the libraries and data of optional features, and `chromium` for the browser of `web`.
+# Needs no network if nothing is missing.
 set -u
 cd "$(dirname "$0")/.." || exit 1
 . tools/packages.sh
@@ -12,10 +12,9 @@ cd "$(dirname "$0")/.." || exit 1
 try_packages() { need_packages "$@" || [ $? -eq 2 ]; }
 
 need_build_tools || exit 1
-try_packages g++ pkgconf libjansson-dev libcmocka-dev python3 python3-numpy python3-pytest python3-pandas libopenblas-dev zlib1g-dev \
-    git || exit 1
+try_packages g++ pkgconf libjansson-dev libcmocka-dev python3 python3-venv libopenblas-dev zlib1g-dev git || exit 1
 # redis-tools includes the server, and unlike redis-server starts no service.
-need_packages libhiredis-dev redis-tools locales mandoc python3-venv python3-dev python3-pip libvulkan1 \
+need_packages libhiredis-dev redis-tools locales mandoc python3-dev python3-pip libvulkan1 \
     mesa-vulkan-drivers || echo "The tests that need these packages will be skipped."
 [ $# -gt 0 ] || exit 0
 
@@ -24,8 +23,6 @@ for part in "$@"; do
     case $part in
     peers) more="dataset-fashion-mnist ferret-datasets scid-spell-data libhwy-dev liburing-dev libpng-dev libfreetype-dev fonts-dejavu-core
         wordnet-base libzmq3-dev" ;;
-    debian-peers) more="python3-torch python3-scipy python3-matplotlib python3-dask python3-distributed python3-xarray
-        python3-skimage python3-zmq" ;;
     cli) more="valgrind xz-utils zstd" ;;
     scaling) more="valgrind" ;;
     mpi | openmpi) more="mpich libmpich-dev" ;;

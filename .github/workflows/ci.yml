@@ -55,6 +55,8 @@ jobs:
         uses: ./.github/actions/hash
         with: { system: "${{ matrix.system }}" }
       - if: ${{ !cancelled() }}
+        run: dirname "$(sh tools/get_test_python.sh)" >>"$GITHUB_PATH" # its python3 has NumPy
+      - if: ${{ !cancelled() }}
         uses: ./.github/actions/timings
         with: { python: python3 }
         env: { PYTHONPATH: build/release/python }
@@ -81,7 +83,7 @@ jobs:
           - { name: lint, parts: lint syntax }
           - { name: newest-packages, parts: python dask }
           - { name: minimal, parts: minimal }
-          - { name: oldest-packages, parts: oldest }
+          - { name: no-optional-packages, parts: bare }
           - { name: newest-python, parts: newest }
     runs-on: ubuntu-24.04
     container: { image: "buildpack-deps:bookworm-scm", options: --init --shm-size=2g }

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Benchmarks spiraltorch.dask.quantile against dask.array.percentile on one float64 array. Prints median times and both results.
 
-usage: PYTHONPATH=build/release/python python3 bench/dask_spark/dask_quantile.py [options]     (Debian: python3-dask, python3-distributed)
+usage: PYTHONPATH=build/release/python python3 bench/dask_spark/dask_quantile.py [options]
 """
 from __future__ import annotations
 

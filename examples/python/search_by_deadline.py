@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Nearest-neighbor search on Fashion-MNIST with a deadline, under increasing load. It retrieves by thumbnails, then reranks by full images.
-    search_by_deadline.py [CEILING_MS] [SECONDS]      (Debian: dataset-fashion-mnist, python3-numpy)
+    search_by_deadline.py [CEILING_MS] [SECONDS]      (Debian: dataset-fashion-mnist)
 
 Quality is recall@10: the fraction of the 10 true nearest neighbors in an answer.
 """

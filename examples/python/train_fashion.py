@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Trains a classifier on Fashion-MNIST. To run it in PyTorch, change only the imports.
-    train_fashion.py [mlp|cnn] [EPOCHS] [SEED]      (Debian: dataset-fashion-mnist, python3-numpy)
+    train_fashion.py [mlp|cnn] [EPOCHS] [SEED]      (Debian: dataset-fashion-mnist)
 
 Environment variables: FASHION is another directory with the four data files, and FASHION_PICTURES is how many of the 60,000 training images
 to use.

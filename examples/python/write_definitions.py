@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Trains a small GPT on WordNet's definitions, then generates new ones. To run it in PyTorch, change only the imports.
 
-    python write_definitions.py [STEPS]      (Debian: wordnet-base, python3-numpy)
+    python write_definitions.py [STEPS]      (Debian: wordnet-base)
 """
 import sys
 import typing

@@ -174,7 +174,7 @@ def test_mpi4py(tmp_path):
 def test_torch_distributed(tmp_path):
     """Two processes that meet by way of a file."""
     if importlib.util.find_spec("torch") is None:
-        pytest.skip("no torch (Debian: python3-torch)")
+        pytest.skip("no torch")
     program = example_of("all_gather_object") + (
         f"import sys\ndist.init_process_group('gloo', init_method='file://{tmp_path}/meeting', rank=int(sys.argv[1]), world_size=2)\n"
         + PYTHON_MAIN.format(library="torch", rank="dist.get_rank()", size=2)

@@ -24,17 +24,13 @@ def import_pyspark():
     return pytest.importorskip("pyspark", reason="pyspark is not installed (sh tools/get_clusters.sh)")
 
 
-def is_spark_3():
-    return import_pyspark().__version__.startswith("3.")
-
-
 @contextlib.contextmanager
 def session_on(master, folder, options):
     pyspark = import_pyspark()
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("PYSPARK_PYTHON", sys.executable)
         patch.setenv("SPARK_LOCAL_IP", "127.0.0.1")  # for the master, the workers, their web pages and the block managers
-        patch.setenv("SPARK_SCALA_VERSION", "2.12" if is_spark_3() else "2.13")
+        patch.setenv("SPARK_SCALA_VERSION", "2.13")
         (folder / "jars").symlink_to(Path(pyspark.__file__).parent / "jars")
         for name in ("bin", "python"):
             (folder / name).symlink_to(Path(pyspark.__file__).parent / name)
@@ -47,18 +43,16 @@ def session_on(master, folder, options):
 
 @pytest.fixture(scope="module")
 def classic(tmp_path_factory):
-    """A local session, whose JVM is also a Spark Connect server from version 4 on."""
+    """A local session, whose JVM is also a Spark Connect server."""
     with socket.create_server(("127.0.0.1", 0)) as probe:
         port = probe.getsockname()[1]
     options = {"spark.plugins": "org.apache.spark.sql.connect.SparkConnectPlugin", "spark.connect.grpc.binding.port": str(port)}
-    with session_on("local[2]", tmp_path_factory.mktemp("spark"), {} if is_spark_3() else options) as session:
+    with session_on("local[2]", tmp_path_factory.mktemp("spark"), options) as session:
         yield session
 
 
 @pytest.fixture
 def connect(classic, monkeypatch):
-    if is_spark_3():
-        pytest.skip("PySpark 3.5 comes without a Spark Connect server")
     remote = pytest.importorskip("pyspark.sql.connect.session", reason="Spark Connect's packages are not installed")
     monkeypatch.setenv("SPARK_CONNECT_MODE_ENABLED", "1")
     session = remote.SparkSession(f"sc://127.0.0.1:{classic.conf.get('spark.connect.grpc.binding.port')}")

@@ -171,8 +171,6 @@ def test_ties_do_not_depend_on_the_partitions(classic):
 @pytest.mark.parametrize("other", ["array()", "map()", "struct()", "null", "array(named_struct('a', null))", "make_interval(1)",
                                    "if(id > 4, null, named_struct('a', id, 'b', array(id), 'c', map(id, timestamp_seconds(id))))"])
 def test_top_rows_carry_any_column(classic, other):
-    if other in ("struct()", "make_interval(1)") and pyspark.__version__.startswith("3."):
-        pytest.skip("PySpark 3.5 itself fails on this column")
     frame = classic.range(0, 6, 1, 1).selectExpr("id % 2 as k", "id", f"{other} as other")
     ours, expected = st.spark.nlargest(frame, 1, "id", "k"), frame.where("id >= 4")
     assert ours.schema == frame.schema
@@ -207,7 +205,6 @@ def test_decimals_beyond_double_precision(classic):
     assert st.spark.nlargest(frame, 1, "v", "k").agg(F.max("v")).first()[0] == decimal.Decimal(10**26 + 49)
 
 
-@pytest.mark.skipif(pyspark.__version__.startswith("3."), reason="Spark 3.5 has no collations")
 def test_collations_and_nested_keys(classic):
     frame = classic.range(60).selectExpr("id", "collate(elt(int(id % 3 + 1), 'a', 'A', 'b'), 'UTF8_LCASE') as k", "array(id % 2) as a")
     for key in ("k", "a"):

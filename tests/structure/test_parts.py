@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""test.sh builds only the presets that its parts need, and installs Debian's PyTorch only for the parts that use it."""
+"""test.sh builds only the presets that its parts need, and installs PyTorch only for the parts that use it."""
 
 import re
+import shlex
 import shutil
 import subprocess
+import sys
 
 import pytest
 from project_paths import ROOT
@@ -15,17 +17,18 @@ TOOLS = {
     "progress.sh": "report_progress() { cat; }",
     "build_tools.sh": "cmake() { false; }",
     "get_wgpu.sh": "exit 1",
-    "get_python_peers.sh": "",
+    "get_test_python.sh": f"echo {shlex.quote(sys.executable)}",
+    "get_python_peers.sh": "echo peers-environment",
     "variables_to_clear.sh": "",
     "summarize_tests.py": "",
 }
 
 
 @pytest.mark.parametrize(
-    ("part", "presets", "has_debian_peers"),
-    [("asan", ["asan"], True), ("tsan", ["tsan"], False), ("oldest", ["release"], True), ("ci", ["release", "asan"], False)],
+    ("part", "presets", "has_peers"),
+    [("asan", ["asan"], True), ("tsan", ["tsan"], False), ("bare", ["release"], False), ("ci", ["release", "asan"], True)],
 )
-def test_a_part_builds_and_installs_only_what_it_needs(tmp_path, part: str, presets: list[str], has_debian_peers: bool) -> None:
+def test_a_part_builds_and_installs_only_what_it_needs(tmp_path, part: str, presets: list[str], has_peers: bool) -> None:
     shutil.copy(ROOT / "test.sh", tmp_path)
     (tmp_path / "tools").mkdir()
     for name, text in TOOLS.items():
@@ -33,4 +36,4 @@ def test_a_part_builds_and_installs_only_what_it_needs(tmp_path, part: str, pres
 
     printed = subprocess.run(["sh", tmp_path / "test.sh", part], capture_output=True, text=True, timeout=900, check=True).stdout
     assert re.findall(r"^(\w+): building$", printed, re.M) == presets
-    assert ("debian-peers" in printed) == has_debian_peers
+    assert ("peers-environment" in printed) == has_peers

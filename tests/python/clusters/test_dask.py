@@ -13,7 +13,7 @@ from doc_examples import page_examples, run_examples
 
 import spiraltorch as st
 
-dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
+dask = pytest.importorskip("dask", reason="Dask is not installed")
 da = pytest.importorskip("dask.array")
 
 from chunkings import case, forget_lengths, same_bits  # noqa: E402 - needs Dask
@@ -172,7 +172,7 @@ def test_chunks_that_are_not_aligned():
 
 
 def test_series_and_tables():
-    frames = pytest.importorskip("dask.dataframe", reason="dask.dataframe needs pandas (Debian: python3-pandas)")
+    frames = pytest.importorskip("dask.dataframe", reason="dask.dataframe needs pandas")
     import pandas
 
     x = np.random.default_rng(3).normal(size=(900, 2))

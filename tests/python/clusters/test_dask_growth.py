@@ -9,8 +9,8 @@ import pytest
 
 import spiraltorch as st
 
-dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
-pd = pytest.importorskip("pandas", reason="pandas is not installed (Debian: python3-pandas)")
+dask = pytest.importorskip("dask", reason="Dask is not installed")
+pd = pytest.importorskip("pandas", reason="pandas is not installed")
 
 import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402
@@ -172,7 +172,7 @@ def test_the_neighbors_that_are_held_do_not_grow(function, source):
 
 @pytest.mark.parametrize("days", [2, 250])
 def test_short_chunks_take_little_more_than_the_data(days):
-    xr = pytest.importorskip("xarray", reason="xarray is not installed (Debian: python3-xarray)")
+    xr = pytest.importorskip("xarray", reason="xarray is not installed")
     numbers = da.random.RandomState(0).random_sample((max(100, 2 * days), 5000), chunks=(days, -1))
     heat = xr.DataArray(numbers.astype("f4"), dims=("time", "cell"))
     st.xarray.median(heat[:2, :2], "time").compute()  # imports

@@ -7,8 +7,8 @@ import pytest
 
 import spiraltorch as st
 
-dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
-pd = pytest.importorskip("pandas", reason="pandas is not installed (Debian: python3-pandas)")
+dask = pytest.importorskip("dask", reason="Dask is not installed")
+pd = pytest.importorskip("pandas", reason="pandas is not installed")
 
 import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402

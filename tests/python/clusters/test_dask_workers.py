@@ -10,8 +10,8 @@ import pytest
 import spiraltorch as st
 from spiraltorch._partitioned.dask_spill import hold
 
-pytest.importorskip("dask.array", reason="Dask is not installed (Debian: python3-dask)")
-distributed = pytest.importorskip("distributed", reason="Dask has no workers (Debian: python3-distributed)")
+pytest.importorskip("dask.array", reason="Dask is not installed")
+distributed = pytest.importorskip("distributed", reason="Dask has no workers")
 
 from chunkings import case, same_bits  # noqa: E402 - needs Dask
 
@@ -53,7 +53,7 @@ def test_random_chunkings(client):
 
 
 def test_groups_of_a_table_that_was_shuffled_or_persisted(client, tmp_path):
-    frames = pytest.importorskip("dask.dataframe", reason="pandas is not installed (Debian: python3-pandas)")
+    frames = pytest.importorskip("dask.dataframe", reason="pandas is not installed")
     for number, rows in enumerate(["a,1\nb,10\na,2\nb,20\n", "a,3\nb,30\na,4\nb,40\n"]):
         (tmp_path / f"{number}.csv").write_text("k,v\n" + rows)
 
@@ -70,7 +70,7 @@ def test_groups_of_a_table_that_was_shuffled_or_persisted(client, tmp_path):
 
 @pytest.mark.parametrize("kept_bytes", [0, None])
 def test_futures_and_shuffles_are_dependencies_of_the_second_pass(client, kept_bytes):
-    frames = pytest.importorskip("dask.dataframe", reason="pandas is not installed (Debian: python3-pandas)")
+    frames = pytest.importorskip("dask.dataframe", reason="pandas is not installed")
     import dask
     import pandas
 
@@ -101,7 +101,7 @@ def test_a_killed_worker_changes_nothing(client):
 
 @pytest.mark.parametrize("reading, function", [(1, "quantile"), (2, "quantile"), (1, "nlargest")])
 def test_a_worker_dies_in_a_pass_over_groups(client, tmp_path, reading, function):
-    frames = pytest.importorskip("dask.dataframe", reason="pandas is not installed (Debian: python3-pandas)")
+    frames = pytest.importorskip("dask.dataframe", reason="pandas is not installed")
     import dask
     import pandas
 

@@ -8,8 +8,8 @@ import pytest
 
 import spiraltorch as st
 
-dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
-pd = pytest.importorskip("pandas", reason="pandas is not installed (Debian: python3-pandas)")
+dask = pytest.importorskip("dask", reason="Dask is not installed")
+pd = pytest.importorskip("pandas", reason="pandas is not installed")
 
 import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402
@@ -67,7 +67,7 @@ def test_each_row_keeps_the_order_of_its_zeros():
 
 
 def test_times_in_xarray():
-    xr = pytest.importorskip("xarray", reason="xarray is not installed (Debian: python3-xarray)")
+    xr = pytest.importorskip("xarray", reason="xarray is not installed")
     times = np.random.default_rng(0).integers(0, 10**15, (3, 400)).astype("M8[ns]")
     times[0, ::3] = times[1] = np.datetime64("NaT", "ns")
     found = st.xarray.quantile(xr.DataArray(times, dims=("cell", "day")).chunk({"day": 150}), PERCENTILES, "day", skipna=True)

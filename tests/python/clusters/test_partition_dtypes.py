@@ -5,8 +5,8 @@ import pytest
 
 import spiraltorch as st
 
-dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
-pd = pytest.importorskip("pandas", reason="pandas is not installed (Debian: python3-pandas)")
+dask = pytest.importorskip("dask", reason="Dask is not installed")
+pd = pytest.importorskip("pandas", reason="pandas is not installed")
 
 import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402
@@ -79,7 +79,7 @@ def test_arrays_from_a_table():
     x, whole = frame.to_dask_array(lengths=True), frame.compute()
     assert same_bits(dask.compute(st.dask.topk(x, 1, 1), st.dask.median(x, 1)),
                      (st.topk(whole, 1, 1, nan="greatest"), st.median(whole, 1, nan="propagate")))
-    xr = pytest.importorskip("xarray", reason="xarray is not installed (Debian: python3-xarray)")
+    xr = pytest.importorskip("xarray", reason="xarray is not installed")
     assert st.xarray.median(xr.DataArray(x), "dim_0").values.tolist() == whole.median().tolist() == [25, 1]
 
 

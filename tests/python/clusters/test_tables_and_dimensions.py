@@ -10,8 +10,8 @@ from doc_examples import page_examples, run_examples
 
 import spiraltorch as st
 
-dask = pytest.importorskip("dask", reason="Dask is not installed (Debian: python3-dask)")
-pandas = pytest.importorskip("pandas", reason="pandas is not installed (Debian: python3-pandas)")
+dask = pytest.importorskip("dask", reason="Dask is not installed")
+pandas = pytest.importorskip("pandas", reason="pandas is not installed")
 
 import dask.array as da  # noqa: E402
 import dask.dataframe as dd  # noqa: E402
@@ -120,7 +120,7 @@ def test_the_plain_functions_warn_that_they_load_everything():
 
 @pytest.fixture
 def heat():
-    xarray = pytest.importorskip("xarray", reason="xarray is not installed (Debian: python3-xarray)")
+    xarray = pytest.importorskip("xarray", reason="xarray is not installed")
     random = np.random.default_rng(3)
     numbers = np.where(random.random((4, 30, 3)) < 0.1, np.nan, random.integers(0, 40, (4, 30, 3))).astype("f4")
     numbers[0, :, 0] = np.nan

@@ -149,7 +149,7 @@ static void complex_numbers(void **state) {
 /* NumPy, where it is, reads every dtype and gets the same values and shape. */
 static void numpy_reads(void **state) {
     (void)state;
-    if (system("/usr/bin/python3 -c 'import numpy' 2>/dev/null") != 0) {
+    if (system("\"${ST_PYTHON:-python3}\" -c 'import numpy' 2>/dev/null") != 0) {
         print_message("NumPy is not installed\n");
         skip();
     }
@@ -165,7 +165,7 @@ static void numpy_reads(void **state) {
         assert_int_equal(st_npy_commit(writer), ST_OK);
         char command[800];
         snprintf(command, sizeof command,
-                 "/usr/bin/python3 -c \"import numpy as np; a = np.load('%s'); "
+                 "\"${ST_PYTHON:-python3}\" -c \"import numpy as np; a = np.load('%s'); "
                  "assert a.dtype.str == '%s' and a.shape == (3, 1, 5), (a.dtype, a.shape); "
                  "assert a.tobytes() == bytes(range(15 * a.itemsize))\"",
                  path, names[dtype]);
