@@ -10,7 +10,10 @@ from typing import Any
 
 import numpy as np
 
+from ._core.supported_versions import require_supported
+
 jax: Any = importlib.import_module("jax")
+require_supported("jax")
 _Spec = tuple[Any, ...]  # for each axis, the axes of the mesh that it is split over, or None
 
 
@@ -43,8 +46,6 @@ def placed_like(result: Any, x: Any) -> Any:
 
 def known_sharding(x: Any) -> Any:
     """Return the NamedSharding of an array, or None. That of a traced array is known only if its mesh has explicit axes."""
-    if not (hasattr(jax, "shard_map") and hasattr(jax.sharding, "reshard")):  # an older JAX
-        return None
     if isinstance(x, jax.core.Tracer):
         sharding = jax.typeof(x).sharding
         return sharding if sharding.mesh.explicit_axes else None

@@ -27,12 +27,14 @@ except ImportError as error:
     raise ImportError(f"spiraltorch.dask needs the package {missing}: pip install 'dask[array]'", name=missing) from error
 
 from ._core import units
+from ._core.supported_versions import require_supported
 from ._inputs.table_defaults import LEFT_OUT, SELECTION, STATISTIC
 from ._partitioned import dask_groupby as groups, dask_rechunk, dask_topk as chunks, shards, two_pass_quantile as parts
 from ._partitioned.dask_lineage import calls_of_layers
 from ._partitioned.dask_passes import TwoPasses, new_keys, new_name, with_layer
 from ._select.rows import axes_of
 
+require_supported("dask")
 da: Any = dask.array  # typed as Any, because Dask's type annotations do not cover all of its API
 
 TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
@@ -114,11 +116,7 @@ def _two_passes(x: Any, axes: tuple[int, ...], q: list[float], method: str, is_t
     blocks, numbers = list(np.ndindex(*x.numblocks)), np.arange(x.npartitions).reshape(x.numblocks)
     keys = [(x.name, *at) for at in blocks]
     fused = optimize_blockwise(x.dask, keys)
-    try:
-        needed = fused.cull(set(keys))
-    except KeyError:  # Dask 2022.12 cannot cull a fused join with a single partition of from_delayed
-        fused, needed = x.dask, x.dask.cull(set(keys))
-    passes = TwoPasses(needed, keys, calls_of_layers(fused), x.nbytes)
+    passes = TwoPasses(fused.cull(set(keys)), keys, calls_of_layers(fused), x.nbytes)
     sketches, counts = new_keys("sketch_of_chunk", len(keys)), new_keys("counts_of_chunk", len(keys))
     first = cells(x.dask, passes.first(shards.task(parts.sketch_of_chunk, axes=axes, q=q), sketches), sketches)
     batch = tuple(one for one in range(x.ndim) if one not in axes)

@@ -28,10 +28,13 @@ except ImportError as error:
     raise ImportError(f"spiraltorch.spark needs the package {missing}: pip install 'pyspark[sql]'", name=missing) from error
 
 from ._core import units
+from ._core.supported_versions import require_supported
 from ._partitioned import spark_tasks as tasks
 from ._partitioned.group_messages import merge
 from ._partitioned.partial_groups import GroupQuantiles
 from ._partitioned.value_counts import RANK_MARGIN, estimate_distinct, quantiles_of_counts
+
+require_supported("pyspark")
 
 TYPE_CHECKING = False  # same as typing.TYPE_CHECKING, but avoids the slow import of typing
 if TYPE_CHECKING:
@@ -122,19 +125,6 @@ def _fits_arrow(kind: Any) -> bool:
         elif not _is_plain_key(each) and not isinstance(each, T.MapType):
             return False
     return True
-
-
-def _has_unsendable_intervals(rows: Any) -> bool:
-    """Spark 3 fails to write more than 4,032 day-time intervals to an Arrow batch (SPARK-45256)."""
-    has_intervals = any(isinstance(each, T.DayTimeIntervalType) for each in _types_within(rows.schema))
-    return has_intervals and rows.sparkSession.version.startswith("3.")
-
-
-def _intervals_as_timestamps(rows: Any) -> Any:
-    """Keep the microseconds of intervals in a type that can be sent. The tasks convert them back."""
-    epoch = F.expr("timestamp_ntz'1970-01-01 00:00:00'")
-    names = [field.name for field in rows.schema if isinstance(field.dataType, T.DayTimeIntervalType)]
-    return rows.withColumns({name: epoch + F.col(name) for name in names})
 
 
 def _schema(types: list[Any]) -> Any:
@@ -290,8 +280,6 @@ def quantile(frame: Any, column: _Names, q: ArrayLike, *, by: _Names | None = No
     points, fields = np.asarray(units.fractions(q), "f8"), frame.schema.fields
     expressions, types = zip(*(_value(fields[each], each, interpolates) for each in values), strict=True)
     rows = _numbered(_numbered(frame).select(*(_key(fields[each], each) for each in keys), *expressions))
-    if _has_unsendable_intervals(rows):
-        rows = _intervals_as_timestamps(rows)
     key_types = [fields[each].dataType for each in keys]
     steps = GroupQuantiles(points.reshape(-1).tolist(), method, "greatest")
     buckets = _shuffle_partitions(frame.sparkSession) if keys else 1
@@ -329,8 +317,7 @@ def _top_rows(frame: Any, n: Any, column: _Names, by: _Names, largest: bool) -> 
         return frame.limit(0)
     rows, types = _numbered(frame), [field.dataType for field in frame.schema]
     names = rows.columns
-    is_sendable = _fits_arrow(rows.schema) and not _has_unsendable_intervals(rows)
-    if is_sendable and isinstance(types[ranked[0]], _RANKABLE) and all(_is_plain_key(types[each]) for each in keys):
+    if _fits_arrow(rows.schema) and isinstance(types[ranked[0]], _RANKABLE) and all(_is_plain_key(types[each]) for each in keys):
         step = functools.partial(tasks.top_candidates, n=n, column=ranked[0], by=keys, largest=largest)
         rows = rows.mapInArrow(tasks.as_task(step), rows.schema)
     order = [(F.desc_nulls_last if largest else F.asc_nulls_last)(names[each]) for each in ranked]

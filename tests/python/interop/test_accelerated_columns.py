@@ -116,7 +116,7 @@ def test_only_calls_that_would_loop_are_counted() -> None:
 
 
 @pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize("option", ["mode.use_inf_as_na", "future.python_scalars"])
+@pytest.mark.parametrize("option", ["future.python_scalars"])
 def test_options_of_pandas(option: str) -> None:
     section, name = option.split(".")
     if not hasattr(getattr(pd.options, section, None), name):

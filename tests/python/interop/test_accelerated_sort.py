@@ -13,8 +13,6 @@ import spiraltorch as st
 from spiraltorch import _engine
 
 torch = pytest.importorskip("torch")
-if not hasattr(torch.library, "get_kernel"):
-    pytest.skip("needs PyTorch 2.9", allow_module_level=True)
 pytestmark = pytest.mark.torch
 
 FLOATS = [torch.float16, torch.bfloat16, torch.float32, torch.float64]

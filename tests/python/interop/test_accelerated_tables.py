@@ -34,7 +34,7 @@ def nullable() -> list[Any]:
     """Masked and Arrow-backed arrays, with and without nulls."""
     arrays = [pd.arrays.FloatingArray((TIES / STEP).astype(dtype), IS_MISSING) for dtype in ("f8", "f4")]
     arrays += [pd.arrays.IntegerArray(TIES.astype(dtype), IS_MISSING) for dtype in ("i8", "u1")] + [pd.array(TIES, "Int32")]
-    if importlib.util.find_spec("pyarrow") and VERSION >= (2, 1):
+    if importlib.util.find_spec("pyarrow"):
         arrow = importlib.import_module("pyarrow")
         whole = [arrow.array(values, mask=IS_MISSING) for values in (TIES / STEP, TIES.astype("f4"), TIES)]
         whole.append(arrow.array(TIES.astype("i2")))
@@ -48,7 +48,7 @@ def awkward() -> list[Any]:
               pd.arrays.FloatingArray(FLOATS, TIES % 13 == 3), pd.arrays.IntegerArray(TIES + 2**60, IS_MISSING),
               pd.array([None] * ROWS, "Int8"), pd.arrays.SparseArray(TIES), TIES + (2**62 - 30), TIMES.tz_localize("UTC").array,
               TIES * 8e306]
-    if importlib.util.find_spec("pyarrow") and VERSION >= (2, 1):
+    if importlib.util.find_spec("pyarrow"):
         arrow = importlib.import_module("pyarrow")
         arrays += [pd.arrays.ArrowExtensionArray(arrow.array(values, mask=TIES % 13 == 3)) for values in (FLOATS, TIES + 2**60, TIES > 0)]
     return arrays
@@ -88,8 +88,8 @@ def test_largest_of_a_series(method: str) -> None:
     name, times = f"pandas.Series.{method}", TIMES.where(~IS_MISSING).to_numpy()
     columns = [pd.Series(array, name="x") for array in (*PLAIN, *nullable(), times, times - times[~IS_MISSING][9])]
     columns += [pd.Series(FLOATS, index) for index in INDEXES]
-    compare(name, (late(each, method, n) for each in columns for n in (1, 2, np.int8(30))), 1 if VERSION >= (3, 0) else 0.85)
-    compare(name, (late(each, method, n) for each in columns for n in (ROWS - 1, ROWS, 10**30)), VERSION >= (3, 0))
+    compare(name, (late(each, method, n) for each in columns for n in (1, 2, np.int8(30))), 1)
+    compare(name, (late(each, method, n) for each in columns for n in (ROWS - 1, ROWS, 10**30)), 1)
     others = [pd.Series(array) for array in (*awkward(), FLOATS[:0], TIES.astype(">i8"), TIES.astype(str))]
     compare(name, [late(each, method) for each in others], 0)
     compare(name, [late(columns[0], method, n, keep) for n in (0, -1, 2.5, True, 9) for keep in ("first", "last", "all", "no")], 0)
@@ -100,7 +100,7 @@ def test_largest_of_a_frame(method: str) -> None:
     name, frame = f"pandas.DataFrame.{method}", table().assign(nullable=nullable()[2])
     frame.attrs["unit"] = "ms"
     calls = [late(frame.set_axis(index), method, 9, column) for index in INDEXES for column in ("x", ["n"], "time", "nullable")]
-    compare(name, calls, 1 if VERSION >= (2, 1) else 0.8)
+    compare(name, calls, 1)
     twice, levels = frame.rename(columns={"n": "x"}), pd.concat({"a": frame}, axis=1)
     compare(name, [late(each, method, 4, column) for each in (frame, twice, levels)
                    for column in ("x", "text", "absent", ["key", "x"], [], "a", ("a", "x"), None)], 0.05)
@@ -110,7 +110,7 @@ def test_largest_of_a_frame(method: str) -> None:
 def test_largest_of_groups(method: str) -> None:
     name, groups = f"pandas.GroupBy.{method}", list(series_groups([*PLAIN, *nullable(), TIMES.to_numpy()]))
     compare(name, (late(each, method, 3) for each in groups), 0.6)
-    compare(name, (late(each, method, 28) for each in groups[::3]), 0.6 * (VERSION >= (3, 0)))
+    compare(name, (late(each, method, 28) for each in groups[::3]), 0.6)
     compare(name, [late(pd.Series(np.arange(6), pd.date_range("2026", periods=6)).groupby([0, 0, 1, 1, 2, 2]), method, 1)], 0)
     repeated = pd.Series([1, 2, 3] * 2, list("abc") * 2).groupby([0, 0, 0, 1, 1, 1])
     others = [table().groupby("key", **options).x for options in ({"as_index": False}, {"group_keys": False})]
@@ -129,7 +129,7 @@ def test_a_large_n_for_many_small_groups_is_passed_on() -> None:
 
 @pytest.mark.parametrize("interpolation", ["linear", "lower", "higher", "midpoint", "nearest"])
 def test_quantiles_of_groups(interpolation: str) -> None:
-    name, share = "pandas.GroupBy.quantile", 0.7 * (interpolation != "nearest" or VERSION >= (3, 0))
+    name, share = "pandas.GroupBy.quantile", 0.7
     points = (0.5, [0, 0.3 if STEP == 7 else 0.25, 0.75, 1])
     compare(name, (late(each, "quantile", q, interpolation) for each in series_groups([*PLAIN, *nullable()]) for q in points), share)
     compare(name, (late(pd.Series(array).groupby(KEYS), "quantile", 0.5, interpolation) for array in awkward()), 0)
@@ -160,7 +160,7 @@ def test_pandas_keeps_the_quantiles_of_tiny_or_sorted_groups() -> None:
 def test_pandas_keeps_the_medians_of_short_nullable_columns() -> None:
     with st.accelerate() as handle:
         assert [pd.Series(np.arange(rows), dtype="Float64").median() for rows in (32767, 32768)] == [16383, 16383.5]
-    assert handle.calls["pandas.Series.median"] == ((1, 1) if VERSION >= (2, 0) else (0, 2))
+    assert handle.calls["pandas.Series.median"] == (1, 1)
 
 
 def test_other_ways_to_quantiles_of_groups() -> None:
@@ -173,7 +173,6 @@ def test_other_ways_to_quantiles_of_groups() -> None:
     compare(name, calls, 0)
 
 
-@pytest.mark.skipif(VERSION < (2, 0), reason="the hook needs pandas 2.0")
 @pytest.mark.parametrize(("method", "arguments"), [("median", ()), ("quantile", (0.25,)), ("quantile", (1,)), ("rank", ("max", False))])
 def test_windows_of_groups(method: str, arguments: tuple[Any, ...]) -> None:
     name = "pandas.GroupBy.rolling"
@@ -215,16 +214,15 @@ def test_ranks_of_nullable_columns(method: str) -> None:
 def test_medians_of_nullable_columns() -> None:
     for arrays, share in ((nullable(), 1), (awkward(), 0)):
         columns = [pd.Series(array)[:rows] for array in arrays for rows in (ROWS, ROWS - 1, ROWS - 2)]
-        compare("pandas.Series.median", (late(each, "median") for each in columns), share * (VERSION >= (2, 0)))
+        compare("pandas.Series.median", (late(each, "median") for each in columns), share)
         compare("pandas.Series.median", (late(each, "median", skipna=False) for each in columns), 0)
         groups = [pd.Series(array).groupby(keys) for array in arrays for keys in (KEYS, np.where(IS_MISSING, 0, KEYS))]
         compare("pandas.GroupBy.median", (late(each, "median") for each in groups), share)
-        if VERSION >= (3, 0):
-            compare("pandas.GroupBy.median", (late(each, "median", skipna=False) for each in groups), share)
+        compare("pandas.GroupBy.median", (late(each, "median", skipna=False) for each in groups), share)
 
 
 @pytest.mark.filterwarnings("ignore")
-@pytest.mark.parametrize("option", ["mode.use_inf_as_na", "future.python_scalars", "future.distinguish_nan_and_na"])
+@pytest.mark.parametrize("option", ["future.python_scalars", "future.distinguish_nan_and_na"])
 def test_options_of_pandas(option: str) -> None:
     section, name = option.split(".")
     if not hasattr(getattr(pd.options, section, None), name):

@@ -8,8 +8,6 @@ import spiraltorch as st
 from spiraltorch._accelerate import counts
 
 torch = pytest.importorskip("torch")
-if not hasattr(torch.library, "get_kernel"):
-    pytest.skip("needs PyTorch 2.9", allow_module_level=True)
 pytestmark = pytest.mark.torch
 
 CALLS = {"topk": lambda x: x.topk(5, 0, largest=False)[0], "kthvalue": lambda x: torch.kthvalue(x, 7).values,

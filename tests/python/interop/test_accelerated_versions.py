@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from spiraltorch._accelerate import hooks, trial_process, trials
+from spiraltorch._core.supported_versions import version_of
 
 PROGRAM = """
 import time, numpy, pandas, spiraltorch
@@ -30,7 +31,7 @@ print(handle.report())
 def test_the_newest_known_version_passes_as_a_later_one(library: str) -> None:
     """Otherwise the next release would turn a hook off, although nothing has changed."""
     pytest.importorskip(library)
-    version = trials.version_of(library)
+    version = version_of(library)
     pkgutil.resolve_name(f"spiraltorch._accelerate.{library}_patch")
     tried = [(hook, hook._private) for hook in hooks.declared if hook._library == library and hook._private and hook.exists()]
     if not tried or any(version < private.newest for _, private in tried):
@@ -57,20 +58,6 @@ def test_pandas_with_another_number(version: str, tmp_path: Path, monkeypatch: p
         assert done.stdout.startswith("no calls") and done.stderr.count("\n") == 1 and "pandas 4.0.0 is not among" in done.stderr
 
 
-def test_a_first_call_with_infinities_as_missing_leaves_the_hook_on() -> None:
-    if pytest.importorskip("pandas").__version__ >= "3":
-        pytest.skip("this pandas lacks the option")
-    program = """
-import pandas, spiraltorch
-with spiraltorch.accelerate() as handle:
-    with pandas.option_context("mode.use_inf_as_na", True):
-        assert pandas.Series([1, float("inf"), 2]).nlargest(1).item() == 2
-    assert pandas.Series([1, float("inf"), 2]).nlargest(1).item() > 2
-print(handle.report())
-"""
-    assert "nlargest: 1 of 2 calls accelerated" in subprocess.check_output([sys.executable, "-c", program], text=True, timeout=900)
-
-
 @pytest.mark.parametrize("change", [lambda series: series.attrs.update(unit="ms"),
                                     lambda series: setattr(series.flags, "allows_duplicate_labels", False)], ids=["attrs", "flags"])
 def test_a_trial_compares_metadata(change: Callable[[Any], None], monkeypatch: pytest.MonkeyPatch) -> None:
@@ -80,7 +67,7 @@ def test_a_trial_compares_metadata(change: Callable[[Any], None], monkeypatch: p
         change(result := pandas.Series(values))
         return result
 
-    private = trials.Private((1, 5), (3, 1), "values", lambda: [([1, 2],)])
+    private = trials.Private((3, 1), "values", lambda: [([1, 2],)])
     monkeypatch.setattr(pandas, "f", original, raising=False)
     assert trials.objection_from_trial(private, "pandas", "f", original) is None
     assert "another result" in str(trials.objection_from_trial(private, "pandas", "f", pandas.Series))

@@ -13,7 +13,7 @@ pd = pytest.importorskip("pandas")
 
 def objection(monkeypatch, original, hook):
     monkeypatch.setattr(pd, "tried_function", original, raising=False)
-    private = trials.Private((1, 5), (3, 1), "values", lambda: [(np.zeros(2),)])
+    private = trials.Private((3, 1), "values", lambda: [(np.zeros(2),)])
     return trials.objection_from_trial(private, "pandas", "tried_function", hook)
 
 

@@ -166,9 +166,8 @@ def test_a_hook_that_runs_during_another_import_makes_it_skip_no_finder(toy: Any
     remove()
 
 
-def private(oldest: tuple[int, int] = (1, 0), newest: tuple[int, int] = (2, 10), parameters: str = "values, scale=1",
-            sample: Any = (TEN, 2)) -> Private:
-    return Private(oldest, newest, parameters, lambda: [sample])
+def private(newest: tuple[int, int] = (2, 10), parameters: str = "values, scale=1", sample: Any = (TEN, 2)) -> Private:
+    return Private(newest, parameters, lambda: [sample])
 
 
 def verdict_file(toy: Any) -> Path:
@@ -192,8 +191,7 @@ LATER = private(newest=(2, 9), sample=(TEN,))
 
 
 @pytest.mark.parametrize(("function", "attribute", "conditions", "reason"), [
-    (scaled, "total", private(newest=(1, 99)), "toy 2.10.1rc1 is not among the supported versions, 1.0 to 1.x"),
-    (scaled, "total", private((2, 11), (3, 0)), "toy 2.10.1rc1 is not among the supported versions, 2.11 to 3.x"),
+    (scaled, "total", private(newest=(1, 99)), "toy 2.10.1rc1 is not among the supported versions, which end with 1.x"),
     (scaled, "total", private(newest=(2, 9), parameters="values, scale=2"), "total has other parameters in toy 2.10.1rc1"),
     (scaled, "total", private(newest=(2, 9), parameters="values, *, scale=1"), "total has other parameters in toy 2.10.1rc1"),
     (unscaled, "total", private(newest=(2, 9)), "a trial call of total gave another result than the original"),

@@ -68,17 +68,8 @@ def test_small_integers_of_polars_with_a_null_have_statistics_in_float64(dtype):
         assert st.quantile(frame, 0.1234, 0, nan="omit").tolist() == [column.quantile(0.1234, "linear")] * width
 
 
-def test_series_that_polars_before_1_32_cannot_export(monkeypatch):
-    pl = pytest.importorskip("polars", minversion="1.3")
-    export = pl.Series.__arrow_c_stream__
-
-    def export_numbers(series, requested_schema=None):
-        if not (series.dtype.is_integer() or series.dtype.is_float()):
-            raise OSError("the chunks have the physical type, and the schema the logical type")
-        return export(series, requested_schema)
-
-    monkeypatch.setattr(pl.Series, "__arrow_c_stream__", export_numbers)
-    monkeypatch.setattr(pl, "__version__", "1.31.0")
+def test_polars_series_of_times_and_categories():
+    pl = pytest.importorskip("polars")
     days = pl.Series([datetime.datetime(2024, 1, day) for day in (1, 2, 9)])
     assert st.median(days) == st.median(days.dt.date()) == st.median(days.to_frame()) == np.datetime64("2024-01-02")
     assert st.topk(days - days[0], 1).values[0] == np.timedelta64(8, "D")

@@ -95,7 +95,7 @@ def _samples() -> Samples:
 
 # The method is public, and sigma_clip and sigma_clipped_stats call it. But the hook also has to keep the object's private state.
 @hook("astropy.stats", "SigmaClip.__call__", name="astropy.stats.sigma_clip", min_size=0,
-      private=Private((7, 0), (8, 0), "self, data, axis=None, masked=True, return_bounds=False, copy=True", _samples))
+      private=Private((8, 0), "self, data, axis=None, masked=True, return_bounds=False, copy=True", _samples))
 def _sigma_clip(self: Any, data: Any, axis: Any = None, masked: Any = True, return_bounds: Any = False, copy: Any = True) -> Any:
     require_gain(size_of(data) >= _MIN_CLIPPED, TOO_SMALL)
     is_quantity, has_mask = type(data) is sys.modules["astropy.units"].Quantity, type(data) is np.ma.MaskedArray

@@ -25,9 +25,10 @@ import numpy as np
 from .. import _engine
 from .._core.declined import DECLINING_ERRORS, TOO_SMALL, Declined, bypass, reason_of
 from .._core.import_hooks import AfterImport
+from .._core.supported_versions import Version, version_of
 from . import counts, trials
 from .prologue import Attempt, code_with_prologue
-from .trials import Private, Version
+from .trials import Private
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 
@@ -179,7 +180,7 @@ class _Hook:
         return (result,)
 
     def _check(self, private: Private, original: Callable[..., Any]) -> None:
-        self._is_later_version = trials.version_of(self._library) > private.newest
+        self._is_later_version = version_of(self._library) > private.newest
         self._objection = trials.objection_to_version(private, self._library, self._attribute, original)
         if self._is_later_version and self._objection is None:
             from .verdicts import verdict_on  # its imports would slow down every start
@@ -188,7 +189,7 @@ class _Hook:
 
     def exists(self) -> bool:
         """Return whether the hook is meant for the installed version."""
-        version, (since, before) = trials.version_of(self._library), self._versions
+        version, (since, before) = version_of(self._library), self._versions
         return since <= version and (before is None or version < before)
 
     def _replace(self, undo: contextlib.ExitStack) -> None:

@@ -92,8 +92,6 @@ def masked_median(a: Any, axis: Any = None, out: Any = None, overwrite_input: An
     if result.ndim == 0:
         require(not _has_greatest_middle(a, values), "the median is the greatest integer of its dtype")
         require(not np.isnan(result) and keepdims is not True, "the only result is masked, or keeps its axes")
-        # Before version 2, halving a float32 scalar widens it, so that the dtype depends on the count.
-        require(type(result / 2.0) is type(result), "this version of NumPy widens a float32 median")
         return result
     result = layout.like_original(result, _original_masked_median, data, axis=axis, overwrite_input=bool(overwrite_input),
                                   mask_order=tuple(layout.order_of(a.mask.strides)))

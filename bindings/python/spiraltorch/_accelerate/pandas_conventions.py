@@ -11,10 +11,11 @@ import numpy as np
 
 from .. import _engine
 from .._core.declined import require
+from .._core.supported_versions import version_of
 from .._select.accepted_arrays import NUMBERS, NDArray, keeping_subclass
-from .trials import Private, version_of
+from .trials import Private
 
-private = functools.partial(Private, (1, 5), (3, 1))
+private = functools.partial(Private, (3, 1))
 
 _METHODS = {"average": "average", "min": "min", "max": "max", "dense": "dense", "first": "ordinal"}
 _EXACT_INTEGERS = 2**53  # float64 holds all below
@@ -27,22 +28,16 @@ def rank_options(method: str, na_option: str, ascending: bool, pct: bool) -> dic
     return {"method": _METHODS[method], "ascending": bool(ascending), "pct": bool(pct), "nan": "omit" if na_option == "keep" else nan}
 
 
-def is_before(*version: int) -> bool:
-    """Return whether the installed pandas is older."""
-    return version_of("pandas") < version
-
-
 def require_plain(table: Any) -> None:
-    """Decline a subclass of Series or DataFrame, and every table if infinities count as missing."""
+    """Decline a subclass of Series or DataFrame."""
     pandas = sys.modules["pandas"]
     require(type(table) is pandas.Series or type(table) is pandas.DataFrame, "the input is a subclass")
-    require(not pandas.isna(np.inf), "the option use_inf_as_na is set")  # reading the option would warn or fail
 
 
 @functools.cache
 def scalar_option() -> Callable[[], object]:
     """Return a function that tells whether a Series may convert the results of its reductions to Python's types. Its array does not."""
-    pandas, is_unknown = sys.modules["pandas"], not is_before(4, 0)
+    pandas, is_unknown = sys.modules["pandas"], version_of("pandas") >= (4, 0)
     if is_unknown or not hasattr(getattr(pandas.options, "future", None), "python_scalars"):
         return lambda: is_unknown
     return functools.partial(pandas.get_option, "future.python_scalars")
@@ -56,8 +51,8 @@ def is_nullable(dtype: Any) -> bool:
     plain = getattr(dtype, "numpy_dtype", None)
     if plain is None or plain.char not in NUMBERS:
         return False
-    if type(dtype) is getattr(sys.modules["pandas"], "ArrowDtype", None):
-        return not is_before(2, 1) and str(dtype.pyarrow_dtype).startswith(("int", "uint", "float", "double"))
+    if type(dtype) is sys.modules["pandas"].ArrowDtype:
+        return str(dtype.pyarrow_dtype).startswith(("int", "uint", "float", "double"))
     return isinstance(dtype, sys.modules["pandas.core.dtypes.dtypes"].BaseMaskedDtype)
 
 
@@ -151,7 +146,7 @@ class Groups:
 
     def __init__(self, grouper: Any) -> None:
         self.grouper = grouper
-        self.labels: NDArray = grouper.group_info[0] if is_before(3, 0) else grouper.ids  # the group of each row, or -1
+        self.labels: NDArray = grouper.ids  # the group of each row, or -1
         self.total: int = grouper.ngroups  # some may be empty
 
     @functools.cached_property
@@ -172,8 +167,8 @@ def sizes_of(labels: NDArray, total: int) -> NDArray:
 
 
 def groups_of(groupby: Any) -> Groups:
-    """Return the groups, unless they come from resampling, or divide the columns."""
-    grouper = groupby.grouper if is_before(2, 2) else groupby._grouper
-    require(type(grouper).__name__ == "BaseGrouper" and not vars(groupby).get("axis"), "the groups are time bins or columns")
+    """Return the groups, unless they come from resampling."""
+    grouper = groupby._grouper
+    require(type(grouper).__name__ == "BaseGrouper", "the groups are time bins")
     require_plain(groupby.obj)
     return Groups(grouper)

@@ -25,7 +25,6 @@ from .pandas_conventions import (
     array_like,
     codes_of,
     groups_of,
-    is_before,
     masked_as_nan,
     numbers_of,
     private,
@@ -130,8 +129,7 @@ def _quantiles(values: NDArray, groups: Groups, sizes: NDArray, q: NDArray, inte
       size=lambda groupby: len(groupby.obj),
       private=private("self, q=0.5, interpolation='linear', numeric_only=False", samples.group_quantiles))
 def _group_quantile(self: Any, q: Any = 0.5, interpolation: Any = "linear", numeric_only: Any = False) -> Any:
-    is_known = interpolation in ("linear", "lower", "higher", "midpoint") or (interpolation == "nearest" and not is_before(3, 0))
-    require(is_known, "this interpolation= is not supported")  # earlier versions do not round halves to even
+    require(interpolation in ("linear", "lower", "higher", "midpoint", "nearest"), "this interpolation= is not supported")
     points = np.asarray(q)
     is_valid = points.dtype.kind in "iuf" and points.ndim == (not np.isscalar(q)) and points.size
     require(is_valid and all(0 <= each <= 1 for each in points.ravel().tolist()), "this q= is not supported")

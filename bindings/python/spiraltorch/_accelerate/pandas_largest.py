@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The hooks of pandas_patch.py for nlargest and nsmallest.
 
-With keep="first", pandas has the engine's order: equal values by position, and then the missing ones. Before pandas 3, that does not hold
-for a series with at most n rows, which an unstable sort orders, nor for missing values with repeated labels.
+With keep="first", pandas has the engine's order: equal values by position, and then the missing ones.
 """
 from __future__ import annotations
 
@@ -19,17 +18,15 @@ from .._select.accepted_arrays import NDArray
 from .._select.group_operations import Groups as EngineGroups, Rank
 from . import pandas_samples as samples
 from .hooks import hook
-from .pandas_conventions import Groups, groups_of, is_before, nullable_topk, numbers_of, private, require_plain, sizes_of
+from .pandas_conventions import Groups, groups_of, nullable_topk, numbers_of, private, require_plain
 
 _MAX_PADDING = 16  # the engine's result has n places for each group: at most this many for each row
-_UNSTABLE = "pandas before 3.0 orders these rows differently"
 
 
 def _require_supported(column: Any, n: Any, keep: Any) -> None:
     require(isinstance(keep, str) and keep == "first", "this keep= is not supported")
     require((type(n) is int or isinstance(n, np.integer)) and n > 0, "this n= is not supported")
     require(column.ndim == 1, "several columns have this name")
-    require(not is_before(2, 1) or not hasattr(column.index, "levels"), "pandas before 2.1 rebuilds the levels of the index")
 
 
 def _ranked(column: Any) -> NDArray:
@@ -42,11 +39,8 @@ def _best_rows(is_largest: bool, column: Any, n: Any, keep: Any) -> Any:
     _require_supported(column, n, keep)
     k = min(int(n), len(column))
     if isinstance(column.dtype, np.dtype):
-        best, rows = _engine.topk(_ranked(column), k, largest=is_largest, nan="last", device="cpu")
-    else:
-        best, rows = nullable_topk(column._values, k, is_largest)
-    require(not is_before(3, 0) or (n < len(column) and best[-1] == best[-1]), _UNSTABLE)
-    return rows
+        return _engine.topk(_ranked(column), k, largest=is_largest, nan="last", device="cpu")[1]
+    return nullable_topk(column._values, k, is_largest)[1]
 
 
 def _require_no_frequency(labels: Any) -> None:
@@ -55,10 +49,7 @@ def _require_no_frequency(labels: Any) -> None:
 
 def _of_series(is_largest: bool, self: Any, n: Any = 5, keep: Any = "first") -> Any:
     require_plain(self)
-    result = self.take(_best_rows(is_largest, self, n, keep))
-    if is_before(3, 0):  # whether the frequency stays then depends on the missing values
-        _require_no_frequency(result.index)
-    return result
+    return self.take(_best_rows(is_largest, self, n, keep))
 
 
 def _of_frame(is_largest: bool, self: Any, n: Any, columns: Any, keep: Any = "first") -> Any:
@@ -73,11 +64,6 @@ def _best_in_groups(is_largest: bool, values: NDArray, groups: Groups, n: int) -
     require(groups.total * n <= _MAX_PADDING * len(values), "n is much larger than most groups")
     select = Rank(0, n, is_largest, True, "last")
     rows: NDArray = select.run(Column.of_array(values, None, None), EngineGroups(groups.codes, groups.total))[1]
-    if is_before(3, 0):
-        best, is_taken = values[rows], rows >= 0
-        is_whole = sizes_of(groups.codes, groups.total) <= n
-        has_ties = ((best[:, 1:] == best[:, :-1]) & is_taken[:, 1:]).any(1)
-        require(is_taken[:, 0].all() and (best == best)[is_taken].all() and not (has_ties & is_whole).any(), _UNSTABLE)
     return rows
 
 

@@ -18,7 +18,7 @@ from .._select.rankdata import rankdata
 from .._select.slabs import require_memory
 from . import pandas_groups, pandas_largest, pandas_quantiles, pandas_samples as samples, pandas_windows  # noqa: F401 - they declare their hooks
 from .hooks import hook, install_hooks, require_finite_sums, require_gain
-from .pandas_conventions import array_like, is_before, nullable_quantiles, numbers_of, private, rank_options, require_plain, scalar_option
+from .pandas_conventions import array_like, nullable_quantiles, numbers_of, private, rank_options, require_plain, scalar_option
 
 _MIN_NULLABLE_ROWS = 32768  # their median needs a Series of the middle two
 _MIN_RANKED = 512
@@ -37,7 +37,6 @@ def _series_median(self: Any, *, skipna: Any = True, axis: Any = 0) -> Any:
     require_plain(self)
     require(type(skipna) is bool and axis == 0, "this skipna= or axis= is not supported")
     is_plain = isinstance(self.dtype, np.dtype)
-    require(is_plain or not is_before(2, 0), "the dtype is an extension type")  # the type of the result then depends on the nulls
     require_gain(is_plain or len(self) >= _MIN_NULLABLE_ROWS, TOO_SMALL)
     q = middle_quantiles(len(self))
     nan: Any = "omit" if skipna else "propagate"
@@ -78,19 +77,18 @@ def _nullable_ranks(array: Any, float_dtype: Any, integer_dtype: Any, *, axis: i
     return array_like(ranks, float_dtype if method == "average" or pct else integer_dtype)
 
 
-def _nullable_rank_hook(module: str, owner: str, storage: str, since: tuple[int, int],
-                        min_size: int) -> Callable[[Callable[..., Any]], object]:
-    return hook(f"pandas.core.arrays.{module}", f"{owner}._rank", name="pandas.rank", min_size=min_size, size=len, since=since,
+def _nullable_rank_hook(module: str, owner: str, storage: str, min_size: int) -> Callable[[Callable[..., Any]], object]:
+    return hook(f"pandas.core.arrays.{module}", f"{owner}._rank", name="pandas.rank", min_size=min_size, size=len,
                 private=private(f"self, *, {_RANK_OPTIONS}", functools.partial(samples.nullable_ranks, storage)))
 
 
-@_nullable_rank_hook("masked", "BaseMaskedArray", "masked", (3, 0), _MIN_RANKED)  # earlier versions call the function above
+@_nullable_rank_hook("masked", "BaseMaskedArray", "masked", _MIN_RANKED)
 def _masked_rank(self: Any, **options: Any) -> Any:
     pandas = sys.modules["pandas"]
     return _nullable_ranks(self, pandas.Float64Dtype(), pandas.UInt64Dtype(), **options)
 
 
-@_nullable_rank_hook("arrow.array", "ArrowExtensionArray", "arrow", (2, 1), 0)  # Arrow's fixed cost is above the engine's
+@_nullable_rank_hook("arrow.array", "ArrowExtensionArray", "arrow", 0)  # Arrow's fixed cost is above the engine's
 def _arrow_rank(self: Any, **options: Any) -> Any:
     dtype, arrow = sys.modules["pandas"].ArrowDtype, sys.modules["pyarrow"]
     return _nullable_ranks(self, dtype(arrow.float64()), dtype(arrow.uint64()), **options)

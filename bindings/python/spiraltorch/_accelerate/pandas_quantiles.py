@@ -2,7 +2,6 @@
 """The hooks of pandas_patch.py for quantiles. NumPy's hooks already do the selection, so these remove what pandas does around it."""
 from __future__ import annotations
 
-import functools
 import sys
 from typing import Any
 
@@ -42,17 +41,18 @@ class _RowQuantiles(Function):
 
     def _redo_marked(self, result: Any, a: NDArray, q: Any, axis: Any, method: str) -> None:
         """Give NumPy the rows with infinite results one at a time, as pandas does. Together, they could be a copy of the whole block."""
-        original = ORIGINALS[self.name.removeprefix("nan")]
         with bypass:
             for row in np.isinf(result).any(0).nonzero()[0]:
-                result[:, row] = original(a[row][~np.isnan(a[row])], q, method=method)
+                result[:, row] = ORIGINALS["quantile"](a[row][~np.isnan(a[row])], q, method=method)
 
 
-def _row_quantiles(function: Function, values: NDArray, qs: NDArray, *, na_value: Any, mask: NDArray, interpolation: str) -> Any:
+_ROW_QUANTILES = _RowQuantiles("nanquantile", marks_overflow=True)
+
+
+def _row_quantiles(values: NDArray, qs: NDArray, *, na_value: Any, mask: NDArray, interpolation: str) -> Any:
     """Replace pandas' loop over the rows of a block with one call."""
     require(values.dtype.char in "fd" and values.dtype.isnative, "the dtype is neither float32 nor float64")
-    require(not sys.modules["pandas"].isna(np.inf), "the option use_inf_as_na is set")  # otherwise, the mask marks exactly the NaNs
-    found = function.answer(values, qs, 1, None, interpolation, False)
+    found = _ROW_QUANTILES.answer(values, qs, 1, None, interpolation, False)
     return found.astype(values.dtype, order="F", copy=False)  # pandas' layout; the rounding of later sums depends on that
 
 
@@ -61,7 +61,5 @@ def _name_if_looping(values: NDArray, *args: Any, mask: NDArray, **kwargs: Any) 
     return "pandas.DataFrame.quantile" if len(values) > 1 and not is_time and mask.any() else None
 
 
-_row_hook = functools.partial(hook, _QUANTILES, name="pandas.DataFrame.quantile", min_size=0, name_of=_name_if_looping,
-                              private=private("values, qs, *, na_value, mask, interpolation", samples.quantiles_of_rows))
-_row_hook("_nanpercentile", before=(3, 0))(functools.partial(_row_quantiles, _RowQuantiles("nanpercentile", marks_overflow=True)))
-_row_hook("_nanquantile", since=(3, 0))(functools.partial(_row_quantiles, _RowQuantiles("nanquantile", marks_overflow=True)))
+hook(_QUANTILES, "_nanquantile", name="pandas.DataFrame.quantile", min_size=0, name_of=_name_if_looping,
+     private=private("values, qs, *, na_value, mask, interpolation", samples.quantiles_of_rows))(_row_quantiles)

@@ -19,7 +19,7 @@ from .._core.declined import TOO_SMALL, require
 from .._select.accepted_arrays import NUMBERS, NDArray
 from . import pandas_samples as samples
 from .hooks import hook, require_gain
-from .pandas_conventions import is_before, private, require_plain
+from .pandas_conventions import private, require_plain
 
 _MIN_ROLLED = 500  # rows of a column
 _MIN_ROLLED_COLUMNS = 2  # of a frame with fewer rows. pandas has a fixed cost for each column.
@@ -86,8 +86,8 @@ def _frame_median(self: Any, numeric_only: bool = False, engine: str | None = No
     return _roll_frame(self, numeric_only, _roll_median)
 
 
-def _frame_quantile(self: Any, q: Any = None, interpolation: str = "linear", numeric_only: bool = False, *, quantile: Any = None) -> Any:
-    return _roll_frame(self, numeric_only, _roll_quantile, quantile if q is None else q, interpolation)  # its name before pandas 2.1
+def _frame_quantile(self: Any, q: Any, interpolation: str = "linear", numeric_only: bool = False) -> Any:
+    return _roll_frame(self, numeric_only, _roll_quantile, q, interpolation)
 
 
 def _frame_rank(self: Any, method: str = "average", ascending: bool = True, pct: bool = False, numeric_only: bool = False) -> Any:
@@ -101,7 +101,7 @@ def _declare(method: str, kernel: str, for_column: Callable[..., NDArray], colum
 
     def name_if_frame(self: Any, *args: Any, **kwargs: Any) -> str | None:
         is_ungrouped = type(self).__name__ in ("Rolling", "Expanding")
-        return name if is_ungrouped and self.method == "single" and not vars(self).get("axis") and self._selected_obj.ndim == 2 else None
+        return name if is_ungrouped and self.method == "single" and self._selected_obj.ndim == 2 else None
 
     columns, frames = functools.partial(samples.rolled_columns, method), functools.partial(samples.rolled_frames, method)
     hook(_KERNELS, kernel, name=name, min_size=_MIN_ROLLED,
@@ -155,7 +155,7 @@ def _index_in_groups(grouper: Any, index: Any, order: NDArray) -> Any:
 
 def _roll_groups(self: Any, func: Callable[..., NDArray], name: str, numeric_only: bool = False, **options: Any) -> Any:
     """`func` is the kernel, which has its own hook."""
-    require(self.method == "single" and not vars(self).get("axis"), "this method= or axis= is not supported")
+    require(self.method == "single", "this method= is not supported")
     require(isinstance(self.window, (int, np.integer)) or self._win_freq_i8 is not None, "the window is an indexer")
     require_plain(self.obj)
     require(not isinstance(self.on, sys.modules["pandas"].Index), "this on= is not supported")  # pandas may drop one with a key's name
@@ -164,9 +164,8 @@ def _roll_groups(self: Any, func: Callable[..., NDArray], name: str, numeric_onl
     require(len(sizes) and sizes.all(), "a group is empty")
     minp = self.min_periods if self.min_periods is not None else self.window
     bounds = functools.cache(lambda: _bounds_in_groups(self, sizes, minp))  # without a column, pandas has not validated the window
-    for_each_column = self._apply_blockwise if is_before(2, 2) else self._apply_columnwise
     with np.errstate(all="ignore"):
-        result = for_each_column(lambda values: func(values, *bounds(), minp), name, numeric_only)
+        result = self._apply_columnwise(lambda values: func(values, *bounds(), minp), name, numeric_only)
     result.index = _index_in_groups(self._grouper, self.obj.index, np.concatenate(members))
     return result if self._as_index else result.reset_index(list(range(len(self._grouper.names))))
 
@@ -178,5 +177,5 @@ def _name_if_selection(self: Any, func: Any, name: str, *args: Any, **kwargs: An
 _group_hook = functools.partial(
     hook, _WINDOWS, name="pandas.GroupBy.rolling", min_size=0, name_of=_name_if_selection,
     private=private("self, func, name, numeric_only=False, numba_args=(), **kwargs", samples.rolled_groups))
-_group_hook("BaseWindowGroupby._apply", since=(2, 0), before=(3, 1))(_roll_groups)
+_group_hook("BaseWindowGroupby._apply", before=(3, 1))(_roll_groups)
 _group_hook("BaseWindowGroupBy._apply", since=(3, 1))(_roll_groups)

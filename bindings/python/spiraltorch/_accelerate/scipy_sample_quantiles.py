@@ -44,8 +44,8 @@ def _samples() -> Samples:
 
 
 # The function is public, but its rounding has changed between versions.
-@hook("scipy.stats", "quantile", min_size=1, since=(1, 17), private=Private(
-    (1, 17), (1, 18), "x, p, *, method='linear', axis=0, nan_policy='propagate', keepdims=None, weights=None", _samples))
+@hook("scipy.stats", "quantile", min_size=1, private=Private(
+    (1, 18), "x, p, *, method='linear', axis=0, nan_policy='propagate', keepdims=None, weights=None", _samples))
 def _quantile(x: Any, p: Any, *, method: Any = "linear", axis: Any = 0, nan_policy: Any = "propagate", keepdims: Any = None) -> Any:
     require(method in _METHODS and nan_policy in NAN_USES, "this method= or nan_policy= is not supported")
     require(axis is None or type(axis) is int, "this axis= is not supported")

@@ -21,7 +21,7 @@ from . import layout, nan_warnings
 from .hooks import hook, require_finite_sums, require_gain
 from .scipy_inputs import NAN_USES, array_of
 from .scipy_quantiles import installed_formula
-from .trials import Private, Samples, columns, version_of
+from .trials import Private, Samples, columns
 
 _MIN_TRIMMED = 256  # the engine is faster below this too, but smaller calls keep SciPy's rounding
 _HUGE_SPREAD = 1e30  # around a median whose sum overflows, floats lie further apart
@@ -115,11 +115,6 @@ def _normal_iqr() -> Any:
     return scales["normal"]
 
 
-def _leaves_loop_to_numpy() -> bool:
-    """Before 1.11, iqr calls numpy.nanpercentile once. It rounds all quantiles to the first slice's dtype, before SciPy subtracts them."""
-    return version_of("scipy") < (1, 11)
-
-
 @hook("scipy.stats", "iqr", min_size=0)
 def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_policy: Any = "propagate", interpolation: Any = "linear",
          keepdims: Any = False) -> Any:
@@ -140,10 +135,7 @@ def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_po
         result = _scaled(spread, dtype, scale, normal)
 
     other = _dtype_with_nan("iqr", x, spread, axis, nan_policy, scale=scale, interpolation=interpolation)
-    if other is not None and other != dtype and _leaves_loop_to_numpy():
-        narrow_spread = (second.astype(other) - first.astype(other)).reshape(spread.shape)
-        result = _scaled(narrow_spread, other, scale, normal)
-    elif other is not None:
+    if other is not None:
         result = result.astype(other, copy=False)
     return _in_original_order(result, "iqr", x, axis=axis, nan_policy=nan_policy, interpolation=interpolation, keepdims=keepdims)
 
@@ -180,8 +172,6 @@ def _rankdata(a: Any, method: Any = "average", *, axis: Any = None, nan_policy: 
     require(nan_policy in NAN_USES and (axis is None or type(axis) is int), "this axis= or nan_policy= is not supported")
     x = array_of(a)
     x, axis = (x.ravel(), 0) if axis is None else (x, axis)
-    if x.dtype.kind == "f" and not hasattr(sys.modules["scipy.stats._stats_py"], "_rankdata"):  # older versions find NaN by a sum
-        require(float(np.abs(x).max()) * x.size < np.finfo(x.dtype).max, "the input has NaN, infinities or huge numbers")
     dtype = _rank_dtype(x.dtype, method, x.dtype.kind == "f" and bool(np.isnan(x.min())), nan_policy)
     nan: Any = NAN_USES[nan_policy]
     ranks: NDArray = rankdata(x.swapaxes(axis, -1), -1, method=method, nan=nan)
@@ -213,10 +203,10 @@ def _rank_samples() -> Samples:
 # spearmanr, mannwhitneyu and other tests get their ranks here.
 _rank_hook = functools.partial(
     hook, "scipy.stats._stats_py", "_rankdata", name="scipy.stats rank tests", min_size=0,
-    private=Private((1, 13), (1, 18), "x, method, return_sorted=False, return_ties=False, xp=None", _rank_samples))
+    private=Private((1, 18), "x, method, return_sorted=False, return_ties=False, xp=None", _rank_samples))
 
 
-@_rank_hook(since=(1, 13), before=(1, 18))
+@_rank_hook(before=(1, 18))
 def _ranks_of_tests_before_1_18(x: Any, method: Any, return_ties: bool = False, xp: Any = None) -> Any:
     ranks, ties = _ranks_and_ties(x, method, return_ties)
     ranks = ranks.astype("f8" if method == "average" else int, copy=False)

@@ -55,7 +55,7 @@ def _samples(ndim: int, *quantiles: float) -> Samples:
 
 def _hook(module: str, attribute: str, name: str, last_parameters: str, *sample_options: Any) -> Callable[[Callable[..., None]], object]:
     samples = functools.partial(_samples, *sample_options)
-    private = Private((0, 19), (0, 26), f"image, footprint, mask, out, shift_x, shift_y, {last_parameters}", samples)
+    private = Private((0, 26), f"image, footprint, mask, out, shift_x, shift_y, {last_parameters}", samples)
     return hook(f"skimage.filters.rank.{module}", attribute, name=f"skimage.filters.rank.{name}", min_size=0, private=private)
 
 

@@ -10,6 +10,7 @@ import threading
 
 from .._core.exports import set_module
 from .._core.import_hooks import AfterImport
+from .._core.supported_versions import objection_to_age
 from . import counts
 
 _LIBRARIES = ("numpy", "torch", "bottleneck", "pandas", "scipy", "astropy", "numbagg", "skimage")  # each has a file here
@@ -22,7 +23,13 @@ _undo_on_gpus = contextlib.ExitStack()
 
 def _patch_after_import(library: str, file: str, undo: contextlib.ExitStack) -> None:
     def patch() -> None:
-        if library != "torch" or sys.modules["torch"] is not sys.modules["spiraltorch"]:  # as it is after as_torch()
+        if library == "torch" and sys.modules["torch"] is sys.modules["spiraltorch"]:  # as it is after as_torch()
+            return
+        # The patches give the answers of current versions. Those of all libraries but PyTorch depend on NumPy's rounding too.
+        needed = [library, "numpy"] if library != "torch" and "numpy" in sys.modules else [library]
+        if objection := next(filter(None, map(objection_to_age, needed)), None):
+            counts.stay_off(library, library, objection)
+        else:
             undo.callback(importlib.import_module(f".{file}_patch", __package__).install())
 
     undo.callback(AfterImport(library, patch).cancel)
@@ -106,7 +113,7 @@ def accelerate(*, report: bool = False, gpu: bool = False) -> Acceleration:
     NumPy: median, quantile, percentile and their nan variants, with NumPy's rounding, and the stable argsort. Python
     functions keep their identity, so a name that was bound earlier by ``from numpy import median`` is accelerated too.
 
-    PyTorch 2.9 or later: topk, kthvalue, median and quantile of CPU tensors with more than 256 elements, and the methods of these names.
+    PyTorch: topk, kthvalue, median and quantile of CPU tensors with more than 256 elements, and the methods of these names.
     Where PyTorch's order is unspecified, topk is sorted, and equal values come lowest index first. Quantiles that need a gradient
     stay with PyTorch. Smaller tensors do too, and take a few microseconds longer per call. sort and argsort of large float tensors give
     exactly PyTorch's results: unless stable=True, it keeps the rows that have ties. After as_torch(), PyTorch is not patched.
@@ -115,7 +122,8 @@ def accelerate(*, report: bool = False, gpu: bool = False) -> Acceleration:
     sigma clipping. The guide lists them. A private function is accelerated in known versions, and in a later minor version once a
     background process has compared the two. If it stays off, one line on standard error says so, and the report has the reasons.
 
-    No library is imported: each is patched when the program imports it.
+    No library is imported: each is patched when the program imports it. One that is older than the manual's minimum, such as NumPy 2.4,
+    pandas 3, SciPy 1.17 or PyTorch 2.11, is left as it is, and one line on standard error says so.
 
     report: time the calls that are passed on, and print the report to standard error when the handle stops or the program exits.
     gpu: also take PyTorch's topk, kthvalue, median and quantile for CUDA and ROCm tensors whose rows have 8,192 elements or more. PyTorch

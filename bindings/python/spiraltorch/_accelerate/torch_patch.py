@@ -16,7 +16,7 @@ from .. import _engine
 from .._core.declined import DECLINING_ERRORS, TOO_SMALL, reason_of, require
 from . import counts, torch_sort
 
-torch: Any = importlib.import_module("torch")  # the types of older versions lack get_kernel
+torch: Any = importlib.import_module("torch")
 
 # Up to this many elements, the engine saves nothing.
 MAX_SMALL = 256
@@ -137,10 +137,6 @@ def _hide_from_compiler(kernel: Callable[..., Any]) -> None:
 
 def replace_kernels(key: str, names: Iterable[str], make_kernel: Callable[[str], Callable[..., Any]]) -> Callable[[], None]:
     """Register a kernel for each operator at a dispatch key, and return the function that restores PyTorch's."""
-    if not hasattr(torch.library, "get_kernel"):
-        warnings.warn(f"accelerate: PyTorch {torch.__version__} is left as it is; its kernels can be replaced from version 2.9 on",
-                      RuntimeWarning, stacklevel=1)
-        return lambda: None
     float32_rank_dtype()
     library = torch.library.Library("aten", "IMPL")
     with warnings.catch_warnings():

@@ -6,13 +6,10 @@ every option, dtype and mask that the hook accepts, with ties, NaN, infinities a
 """
 from __future__ import annotations
 
-import functools
 import inspect
 import itertools
 import pkgutil
 import platform
-import re
-import sys
 import warnings
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
@@ -20,9 +17,9 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from .._core.declined import Declined, bypass
+from .._core.supported_versions import Version, version_of, version_text
 from .._select.accepted_arrays import NDArray
 
-Version = tuple[int, ...]  # major and minor
 Samples = Iterator[tuple[Any, ...]]  # the positional arguments of calls; a dictionary at the end has keyword arguments
 
 DTYPES = ("f8", "f4", "i8", "i4", "i2", "i1", "u8", "u4", "u2", "u1")
@@ -32,25 +29,9 @@ ROWS = 48
 class Private(NamedTuple):
     """The conditions for replacing a function that its library may change without notice."""
 
-    oldest: Version
     newest: Version  # inclusive
     parameters: str  # of the newest version, as parameters_of gives them
     samples: Callable[[], Iterable[tuple[Any, ...]]]  # arguments for which the hook must return, and write, what the original does
-
-
-@functools.cache
-def _parse_version(text: str) -> Version:
-    return tuple(map(int, re.findall(r"\d+", text)[:2]))
-
-
-def version_text(library: str) -> str:
-    """Return the whole version of an imported package."""
-    return str(getattr(sys.modules[library], "__version__", "unknown"))
-
-
-def version_of(library: str) -> Version:
-    """Return the version of an imported package, or () if it has none."""
-    return _parse_version(version_text(library))
 
 
 def parameters_of(function: Callable[..., Any]) -> str:
@@ -65,8 +46,8 @@ def parameters_of(function: Callable[..., Any]) -> str:
 def objection_to_version(private: Private, library: str, attribute: str, original: Callable[..., Any]) -> str | None:
     """Return why the installed version's function must not be replaced, whatever its trial calls give, or None."""
     version, installed = version_of(library), f"{library} {version_text(library)}"
-    if version < private.oldest or version[0] > private.newest[0]:
-        return f"{installed} is not among the supported versions, {'.'.join(map(str, private.oldest))} to {private.newest[0]}.x"
+    if not version or version[0] > private.newest[0]:
+        return f"{installed} is not among the supported versions, which end with {private.newest[0]}.x"
     if version > private.newest and parameters_of(original) != private.parameters:
         return f"{attribute} has other parameters in {installed}"
     return None

@@ -20,7 +20,7 @@ from collections.abc import Iterator
 from typing import IO
 
 from . import counts
-from .trials import version_text
+from .._core.supported_versions import version_text
 
 TRIAL_SECONDS = 300
 _MAX_BYTES = 1 << 16

@@ -127,7 +127,7 @@ def kind_of(cls: type) -> str:
     # pandas, polars and xarray have their own modules. Any other type with `iloc` is taken to imitate pandas.
     is_viewed = _has(cls, "__array__", "__array_interface__")
     library = next((_BY_PACKAGE[name] for name in packages if name in _BY_PACKAGE), "pandas_inputs" if _has(cls, "iloc") else None)
-    if library and is_viewed and (library != "polars_inputs" or exports_arrow(cls)):  # polars exports Arrow from 1.3 on
+    if library and is_viewed:
         return library
     if exports_arrow(cls):
         return "arrow_inputs"

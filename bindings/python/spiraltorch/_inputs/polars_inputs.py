@@ -2,16 +2,17 @@
 """polars' Series and DataFrame."""
 from __future__ import annotations
 
-import functools
 import operator
-import sys
 from typing import Any
 
 import numpy as np
 
+from .._core.supported_versions import require_supported
 from . import arrow, arrow_inputs
 from .base import Input, NDArray
 from .tables import Table
+
+require_supported("polars")
 
 _CAST = "{name}.cast(polars.Float64)"
 _MAX_EXPORTED_COLUMNS, _MIN_EXPORTED_ROWS = 24, 512
@@ -27,19 +28,11 @@ class _Objects(Input):
         return np.fromiter(self.source.to_list(), object, len(self.source)), np.array(self.source.is_null().to_list(), bool)
 
 
-@functools.lru_cache(64)
-def _has_broken_export(name: str, version: str) -> bool:
-    """Before polars 1.32, the Arrow stream of a Series fails unless its type is stored as it is. That of a frame works."""
-    return name not in _NUMBERS and name not in ("String", "Boolean") and tuple(map(int, version.split(".")[:2])) < (1, 32)
-
-
 def _read_series(x: Any, name: str) -> Input:
     if type(x.dtype).__name__ == "Object":
         return _Objects(x, name, x.shape)
     x = x.rechunk() if arrow_inputs.has_tiny_chunks(len(x), x.n_chunks()) else x
-    is_broken = _has_broken_export(type(x.dtype).__name__, sys.modules["polars"].__version__)
-    arrays = arrow.columns_of(arrow.import_chunks(x.to_frame(), name))[0] if is_broken else arrow.import_chunks(x, name)
-    data = arrow_inputs.input_of(x, name, arrays)
+    data = arrow_inputs.input_of(x, name, arrow.import_chunks(x, name))
     data.selects_float32, data.cast = True, _CAST
     return data
 
@@ -61,7 +54,7 @@ def _series_storage(x: Any) -> object:
     has_view = name in _NUMBERS and hasattr(inner, "to_numpy_view") and x.null_count() == 0 and x.n_chunks() == 1
     if has_view and (view := inner.to_numpy_view()) is not None:
         return view
-    return None if name == "Object" or _has_broken_export(name, sys.modules["polars"].__version__) else x
+    return None if name == "Object" else x
 
 
 def _frame_storage(x: Any) -> object:

@@ -13,7 +13,6 @@ Example: in `load(i) * cos(latitude)`, the tasks `load(i)` and `*` are repeated,
 from __future__ import annotations
 
 import importlib
-import sys
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any
 
@@ -74,11 +73,7 @@ class Lineage:
 
     def _read(self, graph: Mapping[Key, Any]) -> None:
         """Fill tasks, needs and futures by a depth-first search. It does not recurse, since a cumulative sum is one long chain."""
-        core = importlib.import_module("dask.core")
-        task_spec = sys.modules.get("dask._task_spec")
-        has_references = task_spec is not None and core.keys_in_tasks({}, [task_spec.TaskRef("key")])
-        # Older versions of Dask see a future as a constant, until the client replaces it by its key.
-        client = None if has_references else sys.modules.get("distributed.utils_comm")
+        core, task_spec = importlib.import_module("dask.core"), importlib.import_module("dask._task_spec")
         entered: dict[Key, Any] = {}
         stack = list(self.chunks)
         while stack:
@@ -87,15 +82,13 @@ class Lineage:
                 self.tasks.setdefault(stack.pop(), entered[key])
                 continue
             task = graph.get(key)
-            if task_spec is not None and key not in graph:
+            if key not in graph:
                 self.futures.setdefault(key, task_spec.TaskRef(key))
-            task, futures = client.unpack_remotedata(task) if client else (task, ())
-            self.futures.update({each.key: each for each in futures})
             entered[key] = task
-            if task_spec is not None and isinstance(task, task_spec.GraphNode):
+            if isinstance(task, task_spec.GraphNode):
                 self.needs[key] = set(task.dependencies)  # keys_in_tasks would leave out futures
             else:
-                self.needs[key] = core.keys_in_tasks(graph, [task]) | {each.key for each in futures}
+                self.needs[key] = core.keys_in_tasks(graph, [task])
             if key in self.needs[key]:  # a future under its own key
                 self.needs[key], self.futures[key] = set(), key
             stack += [each for each in self.needs[key] if each not in entered]

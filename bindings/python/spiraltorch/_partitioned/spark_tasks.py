@@ -66,8 +66,6 @@ def _normalized(column: Any, sql_type: str) -> Any:
     """Give times an Arrow type that does not depend on the session. Their microseconds stay the same."""
     if sql_type == "timestamp":  # labeled with the session's time zone, which may change between the passes
         return column.cast(_ARROW_TYPES[sql_type])
-    if sql_type.startswith("interval"):  # sent as timestamps on Spark 3
-        return column.cast(pa.int64()).cast(pa.duration("us"))
     return column
 
 

@@ -1,0 +1,57 @@
+# SPDX-License-Identifier: AGPL-3.0-or-later
+"""Libraries below their minimum versions. Each test changes a current library's version number, in a process of its own."""
+
+import re
+import subprocess
+import sys
+
+import pytest
+from project_paths import ROOT
+
+from spiraltorch._core.supported_versions import MINIMUMS
+
+MEDIANS = """
+import numpy, pandas, spiraltorch
+{}.__version__ = {!r}
+for _ in range(2):
+    with spiraltorch.accelerate() as handle:
+        assert numpy.median(numpy.arange(50001.0)) == pandas.Series(numpy.arange(50001.0)).median() == 25000
+print(*(name for name, calls in handle.calls.items() if calls.accelerated))
+"""
+
+
+def run(program):
+    return subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=900)
+
+
+@pytest.mark.parametrize("library, version, accelerated, left_alone", [
+    ("pandas", "2.3.3", "numpy.median", ["pandas"]),
+    ("numpy", "2.3.5", "", ["numpy", "pandas"]),
+    ("numpy", "2.4.0rc1", "numpy.median pandas.Series.median", []),
+    ("numpy", "unknown", "numpy.median pandas.Series.median", []),
+])
+def test_the_flag_leaves_an_old_library_alone_and_says_so_once(library, version, accelerated, left_alone):
+    pytest.importorskip("pandas")
+    done = run(MEDIANS.format(library, version))
+    assert done.returncode == 0 and done.stdout.strip() == accelerated, done.stderr
+    named = re.findall(rf"^spiraltorch: (numpy|pandas) is not accelerated: {library} {version} is installed, .* later", done.stderr, re.M)
+    assert named == left_alone
+
+
+@pytest.mark.parametrize("library, call, minimum", [
+    ("polars", "st.median(polars.Series([1.0, None]))", "1.37"),
+    ("polars", "st.topk(polars.DataFrame({'a': [1, 2]}), 1, dim=0)", "1.37"),
+    ("dask", "st.dask.topk", "2026.1"),
+    ("jax", "import jax.numpy; st.topk(jax.numpy.arange(3), 1)", "0.9"),
+])
+def test_a_direct_call_names_the_minimum(library, call, minimum):
+    pytest.importorskip(library)
+    done = run(f"import {library}, spiraltorch as st; {library}.__version__ = '0.8.3'; {call}")
+    assert f"{library} 0.8.3 is installed, and SpiralTorch needs {minimum} or later; upgrade it" in done.stderr
+
+
+def test_the_manual_has_the_same_table():
+    section = (ROOT / "docs/reference/builds.md").read_text(encoding="utf-8").partition("### Python libraries")[2].partition("\n#")[0]
+    modules = {"pytorch": "torch", "scikit-image": "skimage"}
+    rows = re.findall(r"^\| ([\w-]+) \| (\d+)\.(\d+) \|", section.lower(), re.M)
+    assert {modules.get(name, name): (int(major), int(minor)) for name, major, minor in rows} == MINIMUMS
