@@ -14,7 +14,6 @@ import pytest
 from hook_checks import AXES, arrays, compare, late
 
 import spiraltorch as st
-from spiraltorch._accelerate.scipy_quantiles import by_weighted_mean, installed_formula
 
 
 def test_masked_medians() -> None:
@@ -85,8 +84,6 @@ def test_scipy_spreads(nan_policy: str) -> None:
     options: list[dict[str, Any]] = [{}, {"scale": "normal", "keepdims": True}, {"scale": 3}]
     compare("scipy.stats.median_abs_deviation",
             (late(stats, "median_abs_deviation", x, axis, nan_policy=nan_policy, **each) for x, axis in inputs for each in options), 0.1)
-    if installed_formula() is not by_weighted_mean:  # this iqr calls numpy.percentile, which differs next to infinities, as the guide says
-        inputs = [(x, axis) for x, axis in inputs if not np.isinf(x).any()]
     options[2:] = [{"rng": (90, 5), "interpolation": "nearest"}, {"interpolation": "lower", "keepdims": True}, {"rng": (0, 101)}]
     compare("scipy.stats.iqr", (late(stats, "iqr", x, axis, nan_policy=nan_policy, **each) for x, axis in inputs for each in options), 0.1)
 

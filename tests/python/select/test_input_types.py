@@ -353,12 +353,6 @@ def test_errors_suggest_a_conversion_that_works():
             function(np.arange(5.0), "time")
 
 
-def test_polars_without_an_arrow_export_is_converted_by_numpy():
-    members = {"__module__": "polars.series.series", "__array__": lambda self, dtype=None, copy=None: np.array([3.0, 1, 3])}
-    series = type("Series", (), members)()  # as before polars 1.3
-    assert st.median(series) == 3 and st.topk(np.arange(3), 1, by=series).indices.tolist() == [[2], [1]]
-
-
 def test_pandas_converts_columns_of_a_pyarrow_without_an_export(monkeypatch):
     pd, pa = need("pandas"), need("pyarrow")
     x, keys = pd.Series(pd.arrays.ArrowExtensionArray(pa.array([3.0, 1, None, 5]))), pd.Series(list("abab"), dtype="string[pyarrow]")

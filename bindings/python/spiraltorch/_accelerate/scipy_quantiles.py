@@ -1,14 +1,12 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The two quantiles of scipy.stats.iqr, with the rounding of the installed SciPy.
 
-Older versions call numpy.percentile. Newer ones call scipy.stats.quantile, which finds 1-based ranks in the dtype of the result, and
-takes a weighted mean of the neighbors.
+It calls scipy.stats.quantile, which finds 1-based ranks in the dtype of the result, and takes a weighted mean of the neighbors.
 """
 from __future__ import annotations
 
 import functools
 import sys
-from collections.abc import Callable
 from typing import Any
 
 import numpy as np
@@ -26,18 +24,11 @@ def by_weighted_mean(x: NDArray, q: NDArray, axes: tuple[int, ...], method: str,
     return quantiles_by(rule, x, q, axes).astype(dtype, copy=False)
 
 
-def _by_numpy(x: NDArray, q: NDArray, axes: tuple[int, ...], method: str, nan: str, dtype: Any) -> Any:
-    return quantiles_by(Rule(Arithmetic.FROM_NEARER, method, dtype == "f8", omits_nan=nan == "omit"), x, q, axes)
-
-
 @functools.cache
-def installed_formula() -> Callable[..., Any] | None:
-    """Return the function that agrees with SciPy in a trial call, if any. Both take (x, q, axes, method, nan, dtype of the result)."""
+def has_known_formula() -> bool:
+    """Return whether by_weighted_mean agrees with the installed SciPy in a trial call."""
     rows = (np.sqrt(np.arange(2, 162)).reshape(20, 8) * 1000 % 1).astype("f4")
     with bypass:
         expected = sys.modules["scipy.stats"].iqr(rows, 1, (10, 77))
-    for formula in (by_weighted_mean, _by_numpy):
-        first, second = formula(rows, np.array([10, 77]) / 100, (1,), "linear", "propagate", expected.dtype)
-        if np.array_equal(second - first, expected):
-            return formula
-    return None
+    first, second = by_weighted_mean(rows, np.array([10, 77]) / 100, (1,), "linear", "propagate", expected.dtype)
+    return bool(np.array_equal(second - first, expected))

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
-from .._core.declined import Declined, bypass, require
+from .._core.declined import bypass, require
 from .._select.accepted_arrays import NDArray
 from .._select.numpy_functions import check_options, visible_repeats
 from .._select.quantile_rules import ORIGINALS
@@ -20,7 +20,7 @@ from .._select.spreads import Statistic, of_array
 from . import layout, nan_warnings
 from .hooks import hook, require_finite_sums, require_gain
 from .scipy_inputs import NAN_USES, array_of
-from .scipy_quantiles import installed_formula
+from .scipy_quantiles import by_weighted_mean, has_known_formula
 from .trials import Private, Samples, columns
 
 _MIN_TRIMMED = 256  # the engine is faster below this too, but smaller calls keep SciPy's rounding
@@ -69,7 +69,7 @@ def _scaled(spread: Any, dtype: Any, scale: Any, normal: float) -> Any:
     return (spread.astype(dtype, copy=False) / (normal if scale == "normal" else scale)).astype(dtype, copy=False)
 
 
-def _dtype_with_nan(name: str, x: NDArray, spread: Any, axis: Any, nan_policy: str, **options: Any) -> Any:
+def _dtype_with_nan(name: str, x: NDArray, spread: Any, nan_policy: str, **options: Any) -> Any:
     """Return SciPy's dtype if some slices give NaN, and else None. Also issue its warnings for them.
 
     SciPy answers a sample of short slices. It loops over them, and the first decides the dtype.
@@ -86,26 +86,25 @@ def _dtype_with_nan(name: str, x: NDArray, spread: Any, axis: Any, nan_policy: s
     sample = np.full((repeats + 1, 2), np.nan, x.dtype)
     sample[-1 if is_missing.flat[0] else 0] = 1
     original = getattr(sys.modules["scipy.stats"], name)
-    axis = (1,) if type(axis) is tuple else 1  # older versions reject a tuple if there is NaN
-    return nan_warnings.call_for(nan_warnings.calling_frame(), original, sample, axis=axis, nan_policy=nan_policy, **options).dtype
+    return nan_warnings.call_for(nan_warnings.calling_frame(), original, sample, axis=1, nan_policy=nan_policy, **options).dtype
 
 
 @hook("scipy.stats", "median_abs_deviation", min_size=0)
-def _median_abs_deviation(x: Any, axis: Any = 0, center: Any = None, scale: Any = 1.0, nan_policy: Any = "propagate", **keep: Any) -> Any:
-    keepdims = keep.get("keepdims", False)  # older versions reject it
+def _median_abs_deviation(x: Any, axis: Any = 0, center: Any = None, scale: Any = 1.0, nan_policy: Any = "propagate", *,
+                          keepdims: Any = False) -> Any:
     require(center is None or center == ORIGINALS["median"], "center is not numpy.median")
     x = _checked(x, axis, keepdims, scale, nan_policy)
-    dtype = _result_dtype("median_abs_deviation", x, axis=axis, scale=scale, nan_policy=nan_policy, **keep)
+    dtype = _result_dtype("median_abs_deviation", x, axis=axis, scale=scale, nan_policy=nan_policy, keepdims=keepdims)
     with np.errstate(all="raise"):
         statistic = Statistic("mad", NAN_USES[nan_policy], rounds_integers=True)
         spread = of_array(statistic, x, axis, keepdims)
         if x.dtype.kind == "f" and ((spread == 0) | (spread > _HUGE_SPREAD)).any():
             require_finite_sums(x, 2)
         result = _scaled(spread, dtype, scale, NORMAL_MAD)
-    other = _dtype_with_nan("median_abs_deviation", x, spread, axis, nan_policy, scale=scale)
-    if other is not None and other != dtype:  # older versions widen float32 before they scale it
-        result = _scaled(spread, other, scale, NORMAL_MAD)
-    return _in_original_order(result, "median_abs_deviation", x, axis=axis, nan_policy=nan_policy, **keep)
+    other = _dtype_with_nan("median_abs_deviation", x, spread, nan_policy, scale=scale)
+    if other is not None:
+        result = result.astype(other, copy=False)
+    return _in_original_order(result, "median_abs_deviation", x, axis=axis, nan_policy=nan_policy, keepdims=keepdims)
 
 
 def _normal_iqr() -> Any:
@@ -125,16 +124,15 @@ def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_po
     require(is_pair, "this rng= is not supported")
     dtype = _result_dtype("iqr", x, axis=axis, scale=scale, nan_policy=nan_policy, interpolation=interpolation, keepdims=keepdims)
     require(all(0 <= each <= 100 for each in rng), "this rng= is not supported")
-    axes, formula = axes_of(axis, ..., x.ndim), installed_formula()
-    if formula is None:
-        raise Declined("this version of SciPy interpolates in an unknown way")
+    require(has_known_formula(), "this version of SciPy interpolates in an unknown way")
+    axes = axes_of(axis, ..., x.ndim)
     with np.errstate(all="raise"):
-        first, second = formula(x, np.array(sorted(rng)) / 100, axes, interpolation, NAN_USES[nan_policy], dtype)
+        first, second = by_weighted_mean(x, np.array(sorted(rng)) / 100, axes, interpolation, NAN_USES[nan_policy], dtype)
         spread = (second - first).reshape(reduced_shape(x.shape, axes, keepdims))
         normal = _normal_iqr() if scale == "normal" else 1.0
         result = _scaled(spread, dtype, scale, normal)
 
-    other = _dtype_with_nan("iqr", x, spread, axis, nan_policy, scale=scale, interpolation=interpolation)
+    other = _dtype_with_nan("iqr", x, spread, nan_policy, scale=scale, interpolation=interpolation)
     if other is not None:
         result = result.astype(other, copy=False)
     return _in_original_order(result, "iqr", x, axis=axis, nan_policy=nan_policy, interpolation=interpolation, keepdims=keepdims)
@@ -142,7 +140,6 @@ def _iqr(x: Any, axis: Any = None, rng: Any = (25, 75), scale: Any = 1.0, nan_po
 
 @hook("scipy.stats", "trim_mean", min_size=_MIN_TRIMMED)
 def _trim_mean(a: Any, proportiontocut: Any, axis: Any = 0, **options: Any) -> Any:
-    """Later versions have the options nan_policy and keepdims."""
     check_options(axis, options.get("keepdims", False))
     require(type(axis) is not tuple, "this axis= is not supported")
     require(isinstance(proportiontocut, (int, float)) and 0 <= proportiontocut < 0.5, "this proportiontocut= is not supported")
