@@ -42,7 +42,7 @@ st_add_rank_check(asan 300 SIZE ci COST 30)
 st_add_rank_check(asan 1200 FIRST 300 SHARD 600 COST 30)
 st_add_test(asan/chooser_check COMMAND chooser_check --configs 3000 SIZE ci COST 10)
 add_dependencies(ci_tests rank_check chooser_check)
-st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT bench_simd128 PYTHON system)
+st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT bench_simd128)
 
 # Programs that are not built with the sanitizers must load their runtime first.
 set(runtimes)

@@ -169,7 +169,7 @@ def test_what_is_in_the_wheel(wheel, committed):
     pinned = re.search(r"^version=(\d+\.\d+)\.", (ROOT / "tools/get_wgpu.sh").read_text(encoding="utf-8"), re.M).group(1)
     for_models = [f'{each}; extra == "models"'
                   for each in ("numpy", "huggingface_hub>=0.23", "tokenizers>=0.15", "jinja2>=3.1.6", "pillow>=9.1")]
-    assert metadata.get_all("Requires-Dist") == ['dask[array]>=2022.12; extra == "dask"', 'numpy; extra == "mesh"',
+    assert metadata.get_all("Requires-Dist") == ['dask[array]>=2026.1; extra == "dask"', 'numpy; extra == "mesh"',
                                                  'pyzmq>=24; extra == "mesh"', 'websockets>=13; extra == "mesh"', *for_models,
                                                  f'wgpu=={pinned}.*; extra == "wgpu"']
 
