@@ -96,3 +96,12 @@ def test_gradients_and_optimizer_states_are_row_major(dtype: st.dtype) -> None:
     assert strided.equal(parameters[1]) and strided.stride() == (1, 4)
     assert strided.grad is not None and strided.grad.is_contiguous() and optimizer.state[strided]["exp_avg"].is_contiguous()
     assert st.autograd.grad(parameters[1].sum(), strided, materialize_grads=True)[0].is_contiguous()
+
+
+def test_hypergrad_moves_the_points_of_a_transposed_copy() -> None:
+    points = block()[0].t() / 100
+    parameters = [each.requires_grad_() for each in (points.t().contiguous().t().clone(), points.clone())]
+    optimizer = st.optim.Hypergrad(parameters, 0.1)
+    st.stack(parameters).sum().backward()
+    optimizer.step()
+    assert parameters[0].stride() == (1, 4) and parameters[0].equal(parameters[1]) and not parameters[0].equal(points)

@@ -93,7 +93,7 @@ class Hypergrad(Optimizer):
             tape.set_lr(float(group["lr"]))
             tape.reset()
             tape.accumulate_rows(rows, numbers[rows])
-            if param.dtype is float32 and param.is_cpu:
+            if param.dtype is float32 and param.is_cpu and param.is_contiguous():
                 tape.apply(param)
             else:
                 param._write(rows, tape.apply(on_host("Hypergrad", param.data).float().contiguous()).numpy()[rows])
