@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """``checkpoint`` raises if its second call would give another gradient than the first, and only then."""
 import typing
+import weakref
 from collections.abc import Callable
 
 import numpy
@@ -114,6 +115,59 @@ def test_a_wrong_gradient_raises(name: str) -> None:
 @pytest.mark.parametrize("name", RIGHT)
 def test_a_right_gradient_passes(name: str) -> None:
     assert gradient_of(RIGHT[name], (1, 2)).allclose(gradient_of(RIGHT[name], (1,)), equal_nan=True)
+
+
+STORES: dict[str, tuple[Callable[[], typing.Any], Callable[[typing.Any], object]]] = {
+    "list": (list, lambda store: store.append(1)),
+    "dict": (dict, lambda store: store.update({len(store): 1})),
+    "tensor": (lambda: st.zeros(1), lambda store: store.add_(1)),
+    "array": (lambda: numpy.zeros(1), lambda store: numpy.add(store, 1, out=store)),
+}
+
+
+@pytest.mark.parametrize("is_nested", [False, True])
+@pytest.mark.parametrize("name", STORES)
+def test_backward_may_write_to_an_object_in_ctx(name: str, is_nested: bool) -> None:
+    create, write = STORES[name]
+    x, store = st.ones(2, requires_grad=True), create()
+
+    def unpack(kept: typing.Any) -> int:
+        write(kept)
+        return 3
+
+    def block(y: st.Tensor) -> typing.Any:
+        return Scale.apply(y, store, unpack, False)
+
+    function = (lambda y: checkpoint(block, y)) if is_nested else block
+    checkpoint(function, checkpoint(function, x)).sum().backward()
+    assert x.grad is not None and x.grad.tolist() == [9, 9]
+
+
+def test_a_second_call_that_writes_to_an_object_in_ctx_raises() -> None:
+    factor = st.ones(1)
+    y = checkpoint(lambda x: Scale.apply(x, factor.mul_(2), st.clone, False), st.ones(2, requires_grad=True))
+    with pytest.raises(RuntimeError, match="gradient would be wrong"):
+        y.sum().backward()
+
+
+@pytest.mark.parametrize("is_nested", [False, True])
+@pytest.mark.parametrize("pack", [lambda x: x, lambda x: [x], lambda x: {"x": x}])
+def test_the_check_keeps_no_activation_in_ctx(pack: Callable[[st.Tensor], object], is_nested: bool) -> None:
+    activations = []
+
+    def function(x: st.Tensor) -> typing.Any:
+        activation = x.detach() * 2
+        activations.append(weakref.ref(activation))
+        packed = pack(activation)
+
+        def twice(y: st.Tensor) -> typing.Any:
+            return Scale.apply(Scale.apply(y, packed, len, False), packed, len, False)
+
+        return checkpoint(twice, x) if is_nested else twice(x)
+
+    y = checkpoint(function, st.ones(2, requires_grad=True))
+    assert activations[0]() is None
+    y.sum().backward()
 
 
 def test_swapped_sources_raise() -> None:

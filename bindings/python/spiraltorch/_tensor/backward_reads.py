@@ -14,13 +14,16 @@ So each operation is described by its inputs, and by a list of items:
     Tensor            the same on a GPU, where comparing them means waiting
     None              elements that need no comparison
     BackwardReads     the description of a nested checkpoint
+    _Attribute        that of a mutable attribute of a Function's context
 """
 from __future__ import annotations
 
 import functools
 import itertools
 import math
+import sys
 import typing
+import weakref
 from collections.abc import Callable, Container, Iterator, Sequence
 
 from .. import _engine
@@ -33,6 +36,7 @@ _SAMPLE_SIZE = 256  # about how many elements of each tensor are compared
 _SCALE_QUANTILE = 0.9  # which of their distinct magnitudes sets the absolute tolerance
 _NUMBER_TOLERANCE = 1e-5  # relative; a number may come from a sum of float32
 _MAX_DEPTH = 8  # of the containers that a callback keeps, which may have cycles
+_OWN_REFERENCES = 2  # to an attribute that is passed to getrefcount
 _DTYPES_BY_CODE = {each._code: each for each in DTYPES.values()}
 
 
@@ -62,6 +66,28 @@ def _items_of(kept: object, samples_gpus: bool, depth: int = 0) -> Iterator[obje
         yield len(kept)
         for each in itertools.islice(kept.values() if isinstance(kept, dict) else kept, 0, None, len(kept) // _SAMPLE_SIZE | 1):
             yield from _items_of(each, samples_gpus, depth + 1)
+
+
+class _Attribute:
+    """The description of a tensor, array, list or dict in a Function's context, such as a log that ``backward`` appends to.
+
+    If the object outlives the first call, a backward pass without a checkpoint would read its later contents. So it is described again.
+    """
+
+    def __init__(self, value: object, samples_gpus: bool) -> None:
+        self.items = list(_items_of(value, samples_gpus))
+        self._container = value if isinstance(value, (list, dict)) else None  # these have no weak references
+        self._weak = weakref.ref(value) if self._container is None else None
+
+    def release_if_unused(self) -> None:
+        """Let go of a container that nothing else holds, because it may hold activations."""
+        if sys.getrefcount(self._container) <= _OWN_REFERENCES:
+            self._container = None
+
+    def refresh(self, samples_gpus: bool) -> None:
+        value = self._container if self._weak is None else self._weak()
+        if value is not None:
+            self.items = list(_items_of(value, samples_gpus))
 
 
 def _kept_by(callback: typing.Any) -> object:
@@ -117,12 +143,39 @@ class BackwardReads:
 
         # Items that `==` may be unable to compare, by the index of their node.
         self._other_items: dict[int, list[object]] = {}
+        self._attributes: dict[int, _Attribute] = {}  # by the id of the object
         for index, other in others:
             items = self._other_items.setdefault(index, [])
             if other is None or isinstance(other, _engine.Value):
                 items.append(_sample_on_gpu(other) if samples_gpus and other is not None else None)
             else:
                 items += _items_of(_kept_by(other), samples_gpus)
+                for value in other.attributes() if hasattr(other, "attributes") else ():
+                    items += self._items_of_attribute(value, samples_gpus)
+
+    def _items_of_attribute(self, value: object, samples_gpus: bool) -> list[object]:
+        if not isinstance(value, (Tensor, numpy.ndarray, list, dict)):
+            return list(_items_of(value, samples_gpus))
+        if id(value) not in self._attributes:
+            self._attributes[id(value)] = _Attribute(value, samples_gpus)
+        return [self._attributes[id(value)]]
+
+    def _all_attributes(self) -> Iterator[_Attribute]:
+        """Yield the mutable attributes, with those in nested checkpoints."""
+        yield from self._attributes.values()
+        for item in itertools.chain.from_iterable(self._other_items.values()):
+            if isinstance(item, BackwardReads):
+                yield from item._all_attributes()
+
+    def release_unused(self) -> None:
+        """Call this once the graph has been freed."""
+        for attribute in self._all_attributes():
+            attribute.release_if_unused()
+
+    def refresh(self, samples_gpus: bool) -> None:
+        """Call this just before the second call."""
+        for attribute in self._all_attributes():
+            attribute.refresh(samples_gpus)
 
     def is_repeated_by(self, second: BackwardReads, gradients: Sequence[Tensor | None], survivors: Container[int] | None) -> bool:
         """Return whether a second call gives the same gradients. Its outputs that have no gradient do not count.
@@ -176,6 +229,9 @@ def _are_same(first: list[object], second: list[object], compares_gpus: bool) ->
     for own, other in zip(first, second, strict=True):
         if isinstance(own, BackwardReads) and isinstance(other, BackwardReads):
             if not own._matches_nested(other, compares_gpus):
+                return False
+        elif isinstance(own, _Attribute) and isinstance(other, _Attribute):
+            if not _are_same(own.items, other.items, compares_gpus):
                 return False
         elif (compares_gpus or not isinstance(own, Tensor)) and not _is_same_item(own, other):
             return False

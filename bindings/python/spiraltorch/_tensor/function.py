@@ -88,9 +88,12 @@ class _Backpropagation:
         return tuple(self._checked(number, each, bool(needed[number])) for number, each in enumerate(gradients[:count]))
 
     def reads(self) -> object:
-        """Return what ``backward`` can read, for ``checkpoint`` to compare."""
-        attributes = {name: value for name, value in vars(self.ctx).items() if not name.startswith("_st_")}
-        return self.function.__qualname__, [None if saved is None else saved.tensor for saved, _ in self.ctx._st_saved], attributes
+        """Return what ``backward`` can read besides the attributes, for ``checkpoint`` to compare."""
+        return self.function.__qualname__, [None if saved is None else saved.tensor for saved, _ in self.ctx._st_saved]
+
+    def attributes(self) -> list[object]:
+        """Return the values of the context's attributes. Unlike saved tensors, they may be modified before ``backward``."""
+        return [value for name, value in vars(self.ctx).items() if not name.startswith("_st_")]
 
     def _checked(self, number: int, gradient: typing.Any, is_needed: bool) -> Tensor | None:
         like, name = self.inputs[number], f"{self.function.__name__}.backward: gradient {number}"
