@@ -32,7 +32,7 @@ def _parse_version(text: str) -> Version:
 
 def version_text(library: str) -> str:
     """Return the whole version of an imported package."""
-    return str(getattr(sys.modules[library], "__version__", "unknown"))
+    return str(getattr(sys.modules.get(library), "__version__", "unknown"))
 
 
 def version_of(library: str) -> Version:
