@@ -99,7 +99,7 @@ if [ "$labels" = quick ]; then
     grep -qsx 'ST_ISAS:.*=all' build/release/CMakeCache.txt || isas=portable,native
 fi
 # shellcheck disable=SC2046 # a list of words
-if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/asan|tsan|fuzz|arm|selection|minimal|avx512|coverage//g'); then
+if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/peers|asan|tsan|fuzz|arm|selection|minimal|avx512|coverage//g'); then
     run release $strict "-DST_ISAS=$isas" -DST_BUILD_EXAMPLES=ON \
         "-DST_FETCH_WGPU=$([ -f build/wgpu/VERSION ] && echo ON)" "-DST_TEST_PEERS=$peers" \
         "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON" "-DST_TEST_NEWEST=$newest"
