@@ -16,7 +16,7 @@ import numpy, pandas, spiraltorch
 for _ in range(2):
     with spiraltorch.accelerate() as handle:
         assert numpy.median(numpy.arange(50001.0)) == pandas.Series(numpy.arange(50001.0)).median() == 25000
-print(*(name for name, calls in handle.calls.items() if calls.accelerated))
+print(*(name for name in ("numpy.median", "pandas.Series.median") if any(handle.calls.get(name, ()))))
 """
 
 

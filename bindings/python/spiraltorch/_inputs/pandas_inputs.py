@@ -100,7 +100,7 @@ def _column_storage(x: Any) -> Any:
     name = type(storage).__name__
     if name in _MASKED and hasattr(storage, "_data") and hasattr(storage, "_mask"):
         return storage._data, storage._mask
-    if name in ("DatetimeArray", "TimedeltaArray"):
+    if name in ("DatetimeArray", "TimedeltaArray", "StringArray"):  # the last holds strings if pyarrow is not installed
         return getattr(storage, "_ndarray", None)
     if name == "Categorical" and type(storage.categories).__name__ not in ("IntervalIndex", "PeriodIndex"):  # which the reader declines
         return storage.codes, None, storage.categories
