@@ -106,6 +106,7 @@ typedef struct st_plan {
     char kernel[64];     /* the kernel that will run, such as "cpu/avx512/filter" */
     double predicted_ns; /* the device model's time for one execution, copies of host memory not counted */
     int32_t automatic;   /* 1: auto picked the device, so that the CPU stands in where it fails */
+    int32_t hands_over;  /* 1: a rule chose a heap or a k-way merge that is far slower on this GPU, so the filter runs instead */
 } st_plan;
 
 /*

@@ -94,6 +94,9 @@ typedef struct st_moving_request {
     int64_t value_row_stride; /* stride of `values` between rows; default windows; positive */
     int64_t value_col_stride; /* between windows; default 1; positive */
     int64_t value_stride;     /* between quantiles; default rows * windows; positive */
+
+    const double *float_times; /* NULL (default), or what st_moving_request_set_float_times puts in place of times */
+    double float_window;       /* 0 (default), or what it puts in place of window */
 } st_moving_request;
 
 /* Both initialize *request for contiguous f32 rows and a contiguous output. Arguments are not validated, and arrays are not copied. */
@@ -102,9 +105,9 @@ ST_API void st_moving_request_init_bounds(st_moving_request *request, int64_t ro
                                           const int64_t *ends, int64_t windows);
 
 /*
- * Places the windows of an initialized request by floating-point times, such as Julian days or wavelengths. It stores both arguments in
- * the fields window, times and ends, in a private encoding; change them only by calling it again. The times must be finite and not NULL,
- * and window positive and finite, which the calls below check. They need 8 more bytes per column.
+ * Places the windows of an initialized request by floating-point times, such as Julian days or wavelengths. It sets float_times and
+ * float_window, and clears times and window. The times must be finite and not NULL, and the window positive and finite, which the calls
+ * below check. They need 8 more bytes per column.
  *
  * The ends of an interval are times[c] - window and times[c], or with `center` times[c] - window / 2 and times[c] + window / 2, each
  * rounded to the nearest double, as in SQL's RANGE frames. An end that only rounding makes equal to times[c] counts as closed.

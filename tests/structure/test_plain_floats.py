@@ -10,7 +10,7 @@ LINE = "ST_PLAIN_FLOATS;"
 # here where they give a member, or hand all on to a function that has the line.
 NEED_NONE = {
     "fills in defaults": r"\w+_init(_bounds)?|st_fft_request_invert|st_caps_(cpu|wgpu|cuda|hip|mps|with_\w+)|st_topos_bound_tape"
-                         r"|st_trace_begin|st_set_buffer_poisoning",
+                         r"|st_trace_begin|st_set_buffer_poisoning|st_moving_request_set_float_times",
     "frees": r"\w+_(destroy|close|free|discard|release|clear|forget|forget_gradient)",
     "finds something, or gives what an object holds":
         r"\w+_(at|find|name|info|status|counts?|dtype)|st_value_(hold|read|gradient|changed|want_gradient|is_leaf)"

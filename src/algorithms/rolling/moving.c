@@ -36,8 +36,11 @@ void st_moving_request_init(st_moving_request *request, int64_t rows, int64_t co
 }
 
 void st_moving_request_set_float_times(st_moving_request *request, const double *times, double window) {
-    ST_PLAIN_FLOATS;
-    if (request != NULL) st_encode_float_times(request, times, window);
+    if (request == NULL) return;
+    request->times = NULL;
+    request->window = 0;
+    request->float_times = times;
+    request->float_window = window;
 }
 
 /* ---- Checks ---- */
@@ -46,26 +49,31 @@ static st_status check_flag(const char *name, int32_t flag) {
     return flag == 0 || flag == 1 ? ST_OK : st_fail(ST_E_ARGUMENT, "%s is %d; use 0 or 1", name, flag);
 }
 
+static bool has_float_times(const st_moving_request *request) { return request->float_times != NULL || request->float_window != 0; }
+
 static st_status check_listed(const st_moving_request *request) {
     if (request->starts == NULL || request->ends == NULL) return st_fail(ST_E_ARGUMENT, "only one of starts and ends is set; set both");
     if (request->window != 0 || request->center != 0 || request->closed != ST_CLOSED_RIGHT || request->times != NULL ||
-        request->groups != NULL)
+        request->groups != NULL || has_float_times(request))
         return st_fail(ST_E_ARGUMENT, "starts is set, so window, center, closed, times and groups must keep their defaults");
     return ST_OK;
 }
 
 static st_status check_length(const st_moving_request *request) {
-    if (!st_has_float_times(request))
+    if (!has_float_times(request))
         return request->window >= 1 ? ST_OK : st_fail(ST_E_ARGUMENT, "window is %lld; it must be at least 1", (long long)request->window);
-    const double window = st_float_window_of(request);
+    if (request->times != NULL || request->window != 0)
+        return st_fail(ST_E_ARGUMENT, "float times are set, so times must be NULL and window 0; call st_moving_request_set_float_times");
+    if (request->float_times == NULL) return st_fail(ST_E_ARGUMENT, "float_times is NULL; pass one time for each column");
+    const double window = request->float_window;
     return window > 0 && isfinite(window) ? ST_OK : st_fail(ST_E_ARGUMENT, "window must be positive and finite for float times");
 }
 
 static st_status check_windows(const st_moving_request *request) {
     if (request->min_count < 0) return st_fail(ST_E_ARGUMENT, "min_count is %lld; it must be at least 0", (long long)request->min_count);
     if (request->windows < 0) return st_fail(ST_E_ARGUMENT, "windows is %lld; it must be at least 0", (long long)request->windows);
-    if (request->starts != NULL || (request->ends != NULL && !st_has_float_times(request))) return check_listed(request);
-    if (request->window == 0 && request->windows == 0) return ST_OK; /* empty lists of bounds may be NULL */
+    if (request->starts != NULL || request->ends != NULL) return check_listed(request);
+    if (request->window == 0 && request->windows == 0 && !has_float_times(request)) return ST_OK; /* empty lists of bounds may be NULL */
     if (check_length(request) != ST_OK) return ST_E_ARGUMENT;
     if (request->windows != request->cols)
         return st_fail(ST_E_ARGUMENT, "windows is %lld; without starts it must equal cols, %lld", (long long)request->windows,
@@ -79,7 +87,8 @@ static st_status check_windows(const st_moving_request *request) {
 
 static st_status check_arrays(const st_rolling_job *job, const st_moving_request *request) {
     enum { ARRAYS = 4 };
-    const void *const arrays[ARRAYS] = {request->times, request->groups, request->starts, request->ends};
+    const void *times = request->float_times != NULL ? (const void *)request->float_times : request->times;
+    const void *const arrays[ARRAYS] = {times, request->groups, request->starts, request->ends};
     st_piece pieces[ARRAYS] = {{.name = "times"}, {.name = "groups"}, {.name = "starts"}, {.name = "ends"}};
     for (int i = 0; i < ARRAYS; i++) {
         const int64_t size = i == 1 ? sizeof *request->groups : sizeof(int64_t);

@@ -14,18 +14,6 @@
 
 /* ---- Float times ---- */
 
-void st_encode_float_times(st_moving_request *request, const double *times, double window) {
-    const double negative = -window;
-    request->times = request->ends = (const void *)times;
-    memcpy(&request->window, &negative, sizeof negative);
-}
-
-double st_float_window_of(const st_moving_request *request) {
-    double negative;
-    memcpy(&negative, &request->window, sizeof negative);
-    return -negative;
-}
-
 /* Adjacent doubles have adjacent keys, and both zeros have 0. */
 static int64_t key_of_time(double time) {
     int64_t bits;
@@ -41,7 +29,7 @@ static double time_of_key(int64_t key) {
 }
 
 static st_status make_time_keys(const st_host *host, const st_moving_request *request, st_moving_bounds *bounds) {
-    const double *times = (const void *)request->times;
+    const double *times = request->float_times;
     bounds->time_keys = st_allocate(host, (size_t)request->cols * sizeof *bounds->time_keys); /* as many bytes as the times have */
     if (bounds->time_keys == NULL) return st_fail(ST_E_MEMORY, "no memory for %lld times", (long long)request->cols);
     for (int64_t col = 0; col < request->cols; col++) {
@@ -120,14 +108,14 @@ static st_status distribute(const st_moving_request *request, const st_moving_bo
 }
 
 static st_status sort_by_group(const st_host *host, const st_moving_request *request, st_moving_bounds *bounds) {
-    const double bytes = (2 * (double)request->group_count + 1 + (request->times != NULL ? 2 : 1) * (double)request->cols) * 8;
+    const double bytes = (2 * (double)request->group_count + 1 + (bounds->times != NULL ? 2 : 1) * (double)request->cols) * 8;
     bounds->offsets = bytes < (double)PTRDIFF_MAX ? st_allocate(host, (size_t)bytes) : NULL;
     if (bounds->offsets == NULL) return st_fail(ST_E_MEMORY, "no memory for %.0f bytes to sort by group", bytes);
     bounds->bytes = (size_t)bytes;
     bounds->group_count = request->group_count;
     int64_t *next = bounds->offsets + request->group_count + 1;
     bounds->columns = next + request->group_count;
-    int64_t *times = request->times != NULL ? bounds->columns + request->cols : NULL;
+    int64_t *times = bounds->times != NULL ? bounds->columns + request->cols : NULL;
     st_status status = count_groups(request, bounds->offsets);
     if (status == ST_OK) status = distribute(request, bounds, next, times);
     bounds->times = times;
@@ -138,8 +126,8 @@ static void set_reach(const st_moving_request *request, st_moving_bounds *bounds
     const int64_t window = request->window;
     const int is_left_open = request->closed == ST_CLOSED_RIGHT || request->closed == ST_CLOSED_NEITHER;
     const int is_right_open = request->closed == ST_CLOSED_LEFT || request->closed == ST_CLOSED_NEITHER;
-    if (st_has_float_times(request)) {
-        bounds->float_reach = st_float_window_of(request) / (request->center ? 2 : 1);
+    if (request->float_times != NULL) {
+        bounds->float_reach = request->float_window / (request->center ? 2 : 1);
         bounds->is_centered = request->center;
         bounds->before = -is_left_open;
         bounds->after = -is_right_open;
@@ -162,10 +150,10 @@ st_status st_moving_bounds_open(const st_host *host, const st_moving_request *re
     *bounds = (st_moving_bounds){.cols = request->cols, .starts = request->starts, .ends = request->ends, .times = request->times};
     if (request->starts != NULL) return check_listed(request);
     set_reach(request, bounds);
-    const st_status status = st_has_float_times(request) ? make_time_keys(host, request, bounds) : ST_OK;
+    const st_status status = request->float_times != NULL ? make_time_keys(host, request, bounds) : ST_OK;
     if (status != ST_OK) return status;
     if (request->groups != NULL) return sort_by_group(host, request, bounds);
-    return request->times != NULL ? check_times(bounds->times, request->cols) : ST_OK;
+    return bounds->times != NULL ? check_times(bounds->times, request->cols) : ST_OK;
 }
 
 void st_moving_bounds_close(const st_host *host, st_moving_bounds *bounds) {

@@ -29,20 +29,6 @@ typedef struct st_moving_bounds {
 } st_moving_bounds;
 
 /*
- * The struct cannot grow, because programs allocate it and the library initializes it. So float times are marked by `ends`, which equals
- * `times` although `starts` is NULL, and `window` has the bits of the negated window. No request for integer times becomes one for float
- * times by a mistake in one field, nor the reverse.
- */
-void st_encode_float_times(st_moving_request *request, const double *times, double window);
-
-static inline int st_has_float_times(const st_moving_request *request) {
-    return request->times != NULL && request->ends == request->times && request->starts == NULL;
-}
-
-/* The window of a request that has float times, which may be invalid. */
-double st_float_window_of(const st_moving_request *request);
-
-/*
  * Checks the contents of the request's arrays, and sorts the columns by group. Its other fields must be valid. Call st_moving_bounds_close
  * afterward, even after an error. Errors: ST_E_ARGUMENT, ST_E_MEMORY.
  */

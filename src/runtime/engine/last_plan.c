@@ -45,6 +45,7 @@ st_status st_last_plan_revise(const st_context *context, const st_plan *plan, st
         revised->source = plan->source;
         revised->predicted_ns = plan->predicted_ns;
         revised->automatic = plan->automatic;
+        revised->hands_over = plan->hands_over;
         *position = last.position;
         *workspace = last.workspace;
         return ST_OK;

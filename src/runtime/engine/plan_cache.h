@@ -21,7 +21,7 @@ st_plan_key st_plan_key_of(const st_rank_request *resolved, int32_t position, co
 /* The part of a plan that its key does not hold. */
 typedef struct st_plan_answer {
     st_choice choice;
-    int32_t source;
+    int16_t source, hands_over;
     char kernel[64];
     double predicted_ns;
     uint64_t workspace; /* scratch bytes of one execution; ST_WORKSPACE_ASKED */

@@ -45,6 +45,7 @@ static st_status find_plan(const st_context *context, const st_target *target, s
         memcpy(plan->kernel, answer.kernel, sizeof plan->kernel);
         plan->predicted_ns = answer.predicted_ns;
         plan->automatic = target->automatic;
+        plan->hands_over = answer.hands_over;
         if (workspace != NULL) *workspace = answer.workspace;
         return ST_OK;
     }
@@ -54,7 +55,8 @@ static st_status find_plan(const st_context *context, const st_target *target, s
     if (status != ST_OK) return status;
     memset(&answer, 0, sizeof answer);
     answer.choice = made.choice;
-    answer.source = made.source;
+    answer.source = (int16_t)made.source;
+    answer.hands_over = (int16_t)made.hands_over;
     memcpy(answer.kernel, made.kernel, sizeof answer.kernel);
     answer.predicted_ns = made.predicted_ns;
     answer.workspace = st_plan_workspace(context, registered, &made);
@@ -222,7 +224,7 @@ st_status st_plan_rank(st_context *context, int32_t kind, int64_t rows, int64_t 
     return st_plan_request(context, &request, NULL, caps, plan);
 }
 
-/* The kernel's name, which says whether a GPU's plan hands over, and the prediction are carried along. */
+/* The kernel's name, the prediction and whether a GPU's plan hands over are carried along. */
 st_status st_plan_revise(const st_context *context, const st_plan *plan, st_plan *revised, int32_t *position) {
     st_status status;
     if (context == NULL) return st_fail(ST_E_ARGUMENT, "context is NULL");

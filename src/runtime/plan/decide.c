@@ -96,6 +96,8 @@ st_status st_decide(const st_registered *device, const st_device_caps *caps, con
         return status;
     }
     status = st_plan_of_choice(device, caps, resolved, &agreed.running, agreed.source, plan);
-    if (status == ST_OK) plan->choice = agreed.choice;
-    return status;
+    if (status != ST_OK) return status;
+    plan->choice = agreed.choice;
+    plan->hands_over = memcmp(&agreed.running, &agreed.choice, sizeof agreed.choice) != 0;
+    return ST_OK;
 }

@@ -446,8 +446,11 @@ static void test_invalid_arguments(void **state) {
     REJECTS(st_moving_request_set_float_times(&request, days, INFINITY), MADS, "positive and finite");
     REJECTS((request.times = unsorted, request.window = -1), MADS, "window is -1");
     REJECTS((request.times = starts, request.window = -5184000000000000), MADS, "window is -5184"); /* 60 days of nanoseconds */
-    REJECTS((st_moving_request_set_float_times(&request, days, 1), request.window = 3), MADS, "positive and finite");
-    REJECTS((st_moving_request_set_float_times(&request, days, 1), request.times = unsorted), MADS, "set both");
+    REJECTS((st_moving_request_set_float_times(&request, days, 1), request.window = 3), MADS, "window 0");
+    REJECTS((st_moving_request_set_float_times(&request, days, 1), request.times = unsorted), MADS, "times must be NULL");
+    REJECTS(st_moving_request_set_float_times(&request, NULL, 1), MADS, "float_times is NULL");
+    REJECTS(st_moving_request_set_float_times(&request, (const void *)y, 1), MADS, "values overlaps times");
+    REJECTS((st_moving_request_set_float_times(&request, days, 1), request.starts = starts, request.ends = ends), MADS, "defaults");
     REJECTS(request.starts = starts, MADS, "set both");
     REJECTS((request.starts = starts, request.ends = ends), MADS, "defaults");
     REJECTS(st_moving_request_init_bounds(&request, 1, 4, starts, ends, 2), MADS, "starts[1] is 3");

@@ -72,6 +72,8 @@ static void test_the_limit(void **state) {
         (void)st_gpu_should_hand_over(&plan.request, &caps, &plan.choice, &filter);
         const int is_slow = st_gpu_estimate(&plan.request, &plan.choice, &caps) > 2 * st_gpu_estimate(&plan.request, &filter, &caps);
         assert_int_equal(st_gpu_hands_over(&plan), is_slow);
+        assert_int_equal(st_plan_request(context, &request, NULL, &caps, &plan), ST_OK); /* from the cache */
+        assert_int_equal(plan.hands_over, is_slow);
         counts[is_slow]++;
     }
     st_context_destroy(context);

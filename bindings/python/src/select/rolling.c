@@ -104,7 +104,7 @@ static PyObject *answer(st_py_state *state, const st_moving_request *request, st
     if (dims > ST_PY_MOST_DIMS) return PyErr_Format(PyExc_ValueError, "q: the result would have more than 8 axes; give one at a time");
     if (st_py_has_times(x)) statistic->kind = TIME_QUANTILES;
     memcpy(shape, x->shape, (size_t)x->dims * sizeof *shape);
-    if (request->window == 0) shape[axis] = request->windows;
+    if (request->window == 0 && request->float_times == NULL) shape[axis] = request->windows;
     if (st_py_outcome_make(state, x, result_dtype(statistic, x->dtype), dims, whole, &outcome) == 0 &&
         st_py_array_check_same(state, x, "x") == 0 && run(state, *request, statistic, x, axis, shape, outcome.array.data) == 0)
         result = st_py_outcome_finish(state, x, &outcome);
@@ -326,7 +326,7 @@ static int use_buffers(const Py_buffer *buffers, double float_window, int64_t co
     request->ends = buffers[ENDS].buf;
     request->windows = buffers[STARTS].len / (Py_ssize_t)sizeof(int64_t);
     if (float_window != 0) st_moving_request_set_float_times(request, buffers[TIMES].buf, float_window);
-    if ((request->times == NULL || buffers[TIMES].len / (Py_ssize_t)sizeof(int64_t) == cols) &&
+    if ((buffers[TIMES].buf == NULL || buffers[TIMES].len / (Py_ssize_t)sizeof(int64_t) == cols) &&
         (request->groups == NULL || buffers[GROUPS].len / (Py_ssize_t)sizeof(int32_t) == cols) && buffers[ENDS].len == buffers[STARTS].len)
         return 0;
     PyErr_SetString(PyExc_ValueError, "times and groups need one entry per element, and ends one per start");
