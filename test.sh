@@ -4,8 +4,8 @@
 set -u
 cd "$(dirname "$0")" || exit 1
 quick_parts="structure released unit kernel property cli python wgpu gpu-sim"
-ci_parts="scaling dask lint syntax asan web"
-package_parts="bare newest examples mpi models package r docs nvrtc minimal"
+ci_parts="scaling dask lint syntax nvrtc asan web"
+package_parts="bare newest examples mpi models package r docs minimal"
 other_parts="compilers isa swiftshader firefox openmpi spark r-checks windows macos tsan fuzz arm selection avx512 coverage"
 
 usage() {
@@ -57,6 +57,7 @@ ST_PYTHON=$(sh tools/get_test_python.sh) || give_up "The Python environment of t
 . tools/cache.sh
 . tools/progress.sh
 . tools/build_tools.sh
+use_build_tools
 export ST_PYTHON ST_TEST_LONG ST_TEST_QUICK ST_TEST_SEED="${ST_TEST_SEED:-$(($(date +%s) % 1000000000))}"
 peers=
 if wanted peers; then peers=$(sh tools/get_python_peers.sh) || give_up "tests/requirements.txt could not be installed."; fi

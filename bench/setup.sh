@@ -60,7 +60,8 @@ build_benchmarks() {
 set_up_benchmarks() {
     export ST_BUILD="$PWD/build/bench-release" ST_BENCH_DATA="${ST_BENCH_DATA:-$ST_CACHE/bench-data}"
     mkdir -p build/bench "$ST_BENCH_DATA" || return
-    need_packages cmake ninja-build gcc g++ libc6-dev pkgconf python3 python3-dev python3-pip python3-venv ccache || return
+    . tools/build_tools.sh
+    need_build_tools && need_packages g++ pkgconf python3 python3-dev python3-pip python3-venv ccache || return
     install_highway
     install_python_peers "$1" || return
     shift

@@ -15,9 +15,8 @@ python3 bench/update_pages.py --list "$@" >/dev/null || exit
 
 libraries="libjansson-dev libfftw3-dev libopenblas0 libpng-dev libfreetype-dev zlib1g-dev libvulkan1 mesa-vulkan-drivers"
 data="dataset-fashion-mnist ferret-datasets wordnet-base shared-mime-info tzdata fonts-dejavu-core"
-programs="datamash miller g++-aarch64-linux-gnu qemu-user llvm-22 chromium"
+programs="datamash miller g++-aarch64-linux-gnu qemu-user clang-22 llvm-22 chromium"
 command -v java >/dev/null || programs="$programs default-jre-headless"
-command -v npm >/dev/null || programs="$programs nodejs npm"
 # shellcheck disable=SC2086 # lists of words
 need_packages $libraries $data $programs || echo "The blocks that need these packages will fail."
 set_up_benchmarks . || exit 1

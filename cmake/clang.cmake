@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# clang.cmake - toolchain file: the clang that is here, under whatever version it is named.
-find_program(ST_CLANG NAMES clang clang-19 clang-18 clang-17 clang-16 clang-15 clang-14 REQUIRED)
+# clang.cmake - toolchain file: Debian's Clang 22, or else the default Clang.
+find_program(ST_CLANG NAMES clang-22 clang REQUIRED)
 set(CMAKE_C_COMPILER "${ST_CLANG}")

@@ -20,7 +20,7 @@ endif()
 set(warnings -w)
 if(PROJECT_IS_TOP_LEVEL AND (ST_WARNINGS_AS_ERRORS OR NOT SKBUILD))
     set(warnings -Wall -Wextra -Wpedantic -Wshadow -Wconversion)
-    if(CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+    if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
         list(APPEND warnings -Wno-enum-float-conversion) # enumerators are how C names integers
     endif()
 endif()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-# st_compiler_check.cmake - refuses a compiler that cannot build the library, or is older than Debian 12's.
-# The versions are also in docs/reference/builds.md.
+# st_compiler_check.cmake - refuses a compiler that is not supported.
+# The versions are in compiler_probe.c, and also in docs/reference/builds.md.
 set(compiler "${CMAKE_C_COMPILER_ID} ${CMAKE_C_COMPILER_VERSION}")
 string(REPLACE "GNU" "GCC" compiler "${compiler}")
 
@@ -10,8 +10,11 @@ if(WIN32 AND NOT MINGW)
         "CPython 3.11 or later on x86-64 and not for free-threaded Python, or build it under WSL. docs/reference/builds.md says how.")
 endif()
 
-# Any other compiler, such as Apple's Clang with its own version numbers, may still work.
-if((CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 12)
-   OR (CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 14))
-    message(FATAL_ERROR "${compiler} is too old: set CC to GCC 12, Clang 14 or a later one, such as conda-forge's gcc.")
-endif()
+block()
+    set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
+    try_compile(is_supported SOURCES "${CMAKE_CURRENT_LIST_DIR}/compiler_probe.c" COMPILE_DEFINITIONS -std=gnu23 NO_CACHE)
+    if(NOT is_supported)
+        message(FATAL_ERROR "${compiler} is too old: set CC to GCC 16, Clang 22 or a current Xcode's Clang, and use a new build folder. "
+            "Debian has clang-22. Without root, run: micromamba create -p ~/gcc -c conda-forge gcc && export CC=~/gcc/bin/gcc")
+    endif()
+endblock()

@@ -34,11 +34,11 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${environment_fi
 # machine can take longer than the usual limit of a device.
 set(test_environment ${fixed_variables} ST_TEST_ENVIRONMENT_IS_KNOWN=1
     "ST_BUILD=${PROJECT_BINARY_DIR}" "SPIRALTORCH=${PROJECT_BINARY_DIR}/spiraltorch" "ST_PYTHON=${system_python}"
+    "ST_TEST_CC=${CMAKE_C_COMPILER}"
     "PYTHONPATH=${PROJECT_BINARY_DIR}/python" PYTHONDONTWRITEBYTECODE=1 "LOCPATH=${test_state}/locale"
     ST_WGPU_LIBRARY=none ST_CUDA_LIBRARY=none ST_HIP_LIBRARY=none ST_SELF_CHECK=0 ST_WGPU_TIMEOUT=3600
     "ST_SIMT_COMPILER=${PROJECT_SOURCE_DIR}/tests/simt/cached_compiler.sh")
 set(test_unset ST_TEST_DEVICE ST_TEST_WGPU ST_TEST_PYTHON_PEERS DISPLAY) # a test that needs one of these sets it
-set(test_launcher) # words before each command
 
 set(not_quick_file "${CMAKE_CURRENT_LIST_DIR}/../tests/not_quick.txt")
 file(STRINGS "${not_quick_file}" not_quick REGEX "^[a-z]")
@@ -95,7 +95,7 @@ function(st_add_test name)
     st_report_path(${name} cpu_time)
     cmake_path(REPLACE_EXTENSION cpu_time LAST_ONLY cpu)
     add_test(NAME ${name} WORKING_DIRECTORY "${PROJECT_SOURCE_DIR}"
-        COMMAND sh "${count_cpu}" "${cpu_time}" ${test_launcher} ${arg_COMMAND} ${arg_ARGS})
+        COMMAND sh "${count_cpu}" "${cpu_time}" ${arg_COMMAND} ${arg_ARGS})
     set_tests_properties(${name} PROPERTIES
         LABELS "${labels}" TIMEOUT 3600 SKIP_RETURN_CODE 77 ENVIRONMENT_MODIFICATION "${changes}" FIXTURES_REQUIRED "${arg_NEEDS}"
         FIXTURES_SETUP "${arg_SETUP}" ATTACHED_FILES "${arg_REPORT}" RUN_SERIAL ${arg_SERIAL})

@@ -24,37 +24,14 @@ set(avx512_flags ${avx2_flags} -mavx512f -mavx512bw -mavx512dq -mavx512vl -mavx5
 if("sse42" IN_LIST architecture_isas)
     set(simd128_flags -msse4.2 -mpopcnt)
 endif()
-# Files named *_vnni.c also get the byte dot products. A compiler without AVX-VNNI builds that file with plain AVX2. So does one whose
-# assembler lacks it: GCC knows the flag, but binutils before 2.36 do not know the instructions.
-include(CheckCCompilerFlag)
-include(CheckCSourceCompiles)
+# Files named *_vnni.c also get the byte dot products.
 set(avx512_vnni_flags -mavx512vnni)
-set(CMAKE_REQUIRED_FLAGS "-mavx2 -mavxvnni")
-check_c_source_compiles("#include <immintrin.h>
-    __m256i sums;
-    int main(void) { sums = _mm256_dpbusd_avx_epi32(sums, sums, sums); return 0; }" ST_C_ASSEMBLES_AVX_VNNI)
-unset(CMAKE_REQUIRED_FLAGS)
-if(ST_C_ASSEMBLES_AVX_VNNI)
-    set(avx2_vnni_flags -mavxvnni)
-endif()
-# Where stacks are watched after a return, GCC before 14 puts variables of 64 bytes at places that AVX-512 refuses (its bug 110027).
-if(ST_SANITIZE MATCHES "address" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")
-    list(APPEND avx512_flags --param=asan-use-after-return=0)
-endif()
+set(avx2_vnni_flags -mavxvnni)
 if(ST_EMULATE_AVX512)
     set(avx512_flags ${avx2_flags} -O1 -g0 -w -DST_EMULATED_AVX512 "-include${PROJECT_SOURCE_DIR}/tests/support/emulated_avx512.h")
     set(avx512_vnni_flags -D__AVX512VNNI__)
     set(avx2_vnni_flags -O1 -g0 -w -D__AVXVNNI__ "-include${PROJECT_SOURCE_DIR}/tests/support/emulated_avx_vnni.h")
     set_property(SOURCE src/core/base/processor.c APPEND PROPERTY COMPILE_DEFINITIONS ST_EMULATED_AVX512)
-endif()
-
-# GCC before 15 clears and copies structs by an instruction that takes some 30 cycles to begin. A short row's call has ten of them.
-set(struct_flags -mmemset-strategy=vector_loop:512:noalign,libcall:-1:noalign -mmemcpy-strategy=vector_loop:512:noalign,libcall:-1:noalign)
-check_c_compiler_flag("${struct_flags}" ST_C_HAS_STRUCT_STRATEGIES)
-if(ST_C_HAS_STRUCT_STRATEGIES)
-    set(call_sources ${library_sources})
-    list(FILTER call_sources INCLUDE REGEX "/src/(runtime/engine|core/rank|ml/select_ops)/|/backends/cpu/([a-z]+/)?(run_[a-z]+|select|band_plan|row_band)\\.c$")
-    set_property(SOURCE ${call_sources} APPEND PROPERTY COMPILE_OPTIONS ${struct_flags})
 endif()
 
 # The largest kernel files for x86-64 skip passes of GCC that lengthen their compilation without making them faster. Time a file before
@@ -74,6 +51,7 @@ if("avx2" IN_LIST architecture_isas AND kernel_level STREQUAL "-O3" AND NOT ST_E
     if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
         string(PREPEND align_branches "-Wa,")
     endif()
+    include(CheckCCompilerFlag)
     check_c_compiler_flag(${align_branches} ST_C_ALIGNS_BRANCHES)
 endif()
 

@@ -2,7 +2,7 @@
 # Rank-K over the processes of an MPI program: a library of its own, so that the core needs no MPI.
 # It is built with the rest; or alone, by cmake -S mpi, against an installed SpiralTorch and whichever MPI a cluster has.
 if(CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
-    cmake_minimum_required(VERSION 3.25...4.4)
+    cmake_minimum_required(VERSION 4.4)
     project(spiraltorch_mpi LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
     include(GNUInstallDirs)
     if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)

@@ -7,11 +7,6 @@ list(APPEND test_environment ASAN_OPTIONS=${asan_options}:detect_leaks=1 UBSAN_O
 st_wgpu_environment(lavapipe lavapipe) # not SwiftShader, whose own threads race
 
 if(ST_SANITIZE MATCHES "thread")
-    # GCC 12's ThreadSanitizer fails with the address randomization of newer kernels. Containers may forbid turning it off.
-    execute_process(COMMAND setarch ${CMAKE_SYSTEM_PROCESSOR} -R true RESULT_VARIABLE refused OUTPUT_QUIET ERROR_QUIET)
-    if(refused EQUAL 0)
-        set(test_launcher setarch ${CMAKE_SYSTEM_PROCESSOR} -R)
-    endif()
     foreach(folder IN ITEMS unit kernel property)
         st_add_cmocka(tsan/${folder} ${folder})
     endforeach()

@@ -73,7 +73,7 @@ else()
 endif()
 
 st_add_test(setup/nvrtc COMMAND sh tools/get_nvrtc.sh SETUP nvrtc)
-st_add_pytest(nvrtc/kernels ARGS tests/nvrtc PYTHON system NEEDS nvrtc COST 20)
+st_add_pytest(nvrtc/kernels ARGS tests/nvrtc PYTHON system SIZE ci NEEDS nvrtc COST 60)
 
 set(wgpu_configs 20)
 if(DEFINED ENV{ST_TEST_WGPU_CONFIGS})
@@ -290,7 +290,7 @@ endforeach()
 # ---- other compilers: a process for each, to stay within the timeout ----------------------------------------------------
 set(other_compilers tests/compilers/test_other_compilers.py)
 set(whole_build PYTHON bare PARALLEL ENV "CMAKE_C_COMPILER_LAUNCHER=${CMAKE_C_COMPILER_LAUNCHER}")
-foreach(compiler IN ITEMS gcc-12 gcc clang)
+foreach(compiler IN ITEMS gcc clang)
     st_add_pytest(compilers/pip_with_${compiler} ARGS "${other_compilers}::test_pip_install[${compiler}]" ${whole_build})
 endforeach()
 st_add_pytest(compilers/cmocka_2 ARGS ${other_compilers} -k cmocka ${whole_build})

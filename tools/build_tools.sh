@@ -2,18 +2,51 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # build_tools.sh - sourced from the repository root, after packages.sh: finds the compiler, CMake and Ninja, wherever they came from.
 
-has_compiler() { # also the C library's headers, which Debian packages separately
-    tools_folder=$(mktemp -d)
-    printf '#include <stdio.h>\nint main(void) { return puts(""); }\n' >"$tools_folder/probe.c"
-    for tools_compiler in "${CC:-cc}" "${CC:-gcc}" "${CC:-clang}" ''; do
-        # shellcheck disable=SC2086 # CC may include options
-        [ -z "$tools_compiler" ] || ! $tools_compiler "$tools_folder/probe.c" -o "$tools_folder/probe" >/dev/null 2>&1 || break
-    done
-    rm -rf "$tools_folder"
-    [ -n "$tools_compiler" ]
+# is_supported_compiler COMMAND: also needs the C library's headers, which Debian packages separately.
+is_supported_compiler() {
+    tools_probe=$(mktemp) tools_result=0
+    # shellcheck disable=SC2086 # CC may include options
+    $1 -std=gnu23 -include stdio.h cmake/compiler_probe.c -o "$tools_probe" >/dev/null 2>&1 || tools_result=1
+    rm -f "$tools_probe"
+    return "$tools_result"
 }
+
+# Sets CC if it is unset, and CMake's default compiler is too old while another is not.
+find_compiler() {
+    is_supported_compiler "${CC:-cc}" && return
+    [ -z "${CC:-}" ] || return 1
+    for tools_compiler in gcc-16 gcc clang-22 clang; do
+        is_supported_compiler "$tools_compiler" && export CC="$tools_compiler" && return
+    done
+    return 1
+}
+
 has_ninja() { command -v ninja >/dev/null || command -v ninja-build >/dev/null; }
 cmake_version() { cmake --version 2>/dev/null | sed -n '1s/.* version //p'; }
+has_cmake() {
+    case $(cmake_version) in '' | [0-3].* | 4.[0-3].*) return 1 ;; esac
+}
+
+# Puts the CMake that install_cmake has fetched on the PATH, if the PATH's own is missing or too old.
+tools_cmake=${XDG_CACHE_HOME:-$HOME/.cache}/spiraltorch/cmake
+find_cmake() {
+    has_cmake && return
+    [ -x "$tools_cmake/cmake/data/bin/cmake" ] && export PATH="$tools_cmake/cmake/data/bin:$PATH" && has_cmake
+}
+
+# Debian's CMake is too old, so it comes from PyPI, which needs no root.
+install_cmake() {
+    python3 -m pip --version >/dev/null 2>&1 || need_packages python3-pip || return
+    echo "Installing CMake from PyPI into $tools_cmake"
+    python3 -m pip install -q --disable-pip-version-check --root-user-action ignore --upgrade --only-binary :all: \
+        --target "$tools_cmake" 'cmake>=4.4,<5'
+}
+
+# For a script that leaves installing to another: selects the tools that need_build_tools has installed.
+use_build_tools() {
+    find_compiler || true
+    find_cmake || true
+}
 
 # CMake keeps the tools of a folder's first configuration, whatever CC and the PATH say later.
 warn_of_earlier_tools() {
@@ -29,31 +62,33 @@ warn_of_earlier_tools() {
     done
 }
 
-# Succeeds if a build can start. Otherwise it installs the missing tools with apt, or names them and fails.
+# Succeeds if a build can start, and then has set CC and the PATH for it. Installs the missing tools, or else names them and fails.
 need_build_tools() {
     tools_missing=
-    [ -n "${CC:-}" ] || has_compiler || tools_missing="gcc libc6-dev"
-    [ -n "$(cmake_version)" ] || tools_missing="$tools_missing cmake"
+    find_compiler || [ -n "${CC:-}" ] || tools_missing="clang-22 libc6-dev"
     has_ninja || tools_missing="$tools_missing ninja-build"
     # shellcheck disable=SC2086 # a list of words
     [ -z "$tools_missing" ] || need_packages $tools_missing || true
+    find_cmake || install_cmake || true
 
     tools_status=0 tools_pip="Without root, run: python3 -m venv env && . env/bin/activate && pip install"
-    if ! has_compiler; then
-        echo "A C compiler is required, but ${CC:+CC=}${CC:-cc} is missing or cannot build a program. Set CC to a working GCC or Clang."
+    if ! find_compiler; then
+        echo "GCC 16 or Clang 22 is required, but ${CC:+CC=}${CC:-cc} is older, missing or cannot build a program. Set CC to one." \
+            "Without root, run: micromamba create -p ~/gcc -c conda-forge gcc && export CC=~/gcc/bin/gcc"
         tools_status=1
     fi
-    tools_version=$(cmake_version)
-    case $tools_version in
-    '' | [0-2].* | 3.[0-9].* | 3.1[0-9].* | 3.2[0-4].*)
-        echo "CMake 3.25 or later is required, but the PATH has ${tools_version:-none}. $tools_pip cmake"
+    if ! find_cmake; then
+        tools_version=$(cmake_version)
+        echo "CMake 4.4 or later is required, but the PATH has ${tools_version:-none}. $tools_pip cmake"
         tools_status=1
-        ;;
-    esac
+    fi
     if ! has_ninja; then
         echo "Ninja is required, but is not on the PATH. $tools_pip ninja"
         tools_status=1
     fi
+    case $(command -v cmake) in
+    "$tools_cmake"/*) echo "To run this CMake yourself: export PATH=\"$tools_cmake/cmake/data/bin:\$PATH\"${CC:+ CC=\"$CC\"}" ;;
+    esac
     warn_of_earlier_tools
     return "$tools_status"
 }

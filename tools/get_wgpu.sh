@@ -7,7 +7,7 @@
 # ST_PYTHON names the python3 whose pip is asked first. When you change the version, update wgpu_licenses.txt.
 set -eu
 cd "$(dirname "$0")/.."
-version=0.32.0
+version=0.33.0
 folder=${1:-$(pwd)/build/wgpu}
 seconds=${2:-0}
 platform=${3:-}
@@ -42,11 +42,11 @@ trap 'rm -rf "$work"' EXIT
 # Of Linux (x86-64, 64-bit ARM), macOS (x86-64, ARM) and Windows (x86-64).
 cat >"$work/requirements.txt" <<EOF
 wgpu==$version \\
-    --hash=sha256:6499a31b5a29a10b4f1089fea4a0806411f42605fa86b6c0b543a07ca0de8568 \\
-    --hash=sha256:00454ba1bc794d38c8365f4ad29f381b88ce0a7f115133bfaa6f1dfad7eb2764 \\
-    --hash=sha256:cfd3967616a3c42e2b7a234407df38668c697f5aa505d56e0814d647b6746302 \\
-    --hash=sha256:6c3f654ea01ab2de8a2903354ced02a3c6ef161d0fba1aa4fea60aa86d021908 \\
-    --hash=sha256:493c8a0425c7d3cc728a2489bce40d1a016d800306e59763ff1b21e176e66323
+    --hash=sha256:5e13ce9f94350f7c70de9edb0fd2843dd38f474fac5aaaca01611ef6dc011c96 \\
+    --hash=sha256:2283de06150cb8a76d60e5dcbf4646fddc4d8b13dc38de3369fb04b8009ce787 \\
+    --hash=sha256:486896116cc2256b95614808b18052c81ab997f98dff5558446068a37f2404ea \\
+    --hash=sha256:ab0e1da941ca6b7a06f3ff28863045d4ca2122d0b176eb81b0ed4503f2b7a4c1 \\
+    --hash=sha256:8f17bd24115d74657234eacd5410d7cc1e6b6366ef9ff515e99d7463e17e8895
 EOF
 # The alarm ends pip wherever it waits: its own limits are for each answer, and a name server has none.
 pip_within='import runpy, signal, sys

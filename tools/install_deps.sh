@@ -27,19 +27,14 @@ for part in "$@"; do
     scaling) more="valgrind" ;;
     mpi | openmpi) more="mpich libmpich-dev" ;;
     spark) more=default-jre-headless ;;
-    syntax | compilers) more=gcc-12 ;;
-    lint) more="clang-format-14 clang-tidy-14 shellcheck" ;;
-    web | firefox)
-        more=
-        [ "$part" = web ] || more=firefox-esr
-        command -v npm >/dev/null || more="$more nodejs npm"
-        ;;
-    r) more="r-base-core make r-cran-xts r-cran-lubridate r-cran-bit64 clang-14" ;;
-    r-checks) more="r-base-core make r-cran-matrixstats qpdf devscripts clang-14 libclang-rt-14-dev gcc-aarch64-linux-gnu
+    lint) more="clang-format-22 clang-tidy-22 shellcheck" ;;
+    firefox) more=firefox-esr ;;
+    r) more="r-base-core make r-cran-xts r-cran-lubridate r-cran-bit64 clang-22" ;;
+    r-checks) more="r-base-core make r-cran-matrixstats qpdf devscripts clang-22 libclang-rt-22-dev gcc-aarch64-linux-gnu
         libc6-dev-arm64-cross qemu-user-static r-bioc-sparsematrixstats r-bioc-biobase" ;;
     swiftshader | chromium) more=chromium ;;
-    fuzz) more="clang-14 libclang-rt-14-dev" ;;
-    arm | macos) more="gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static xz-utils" ;;
+    fuzz) more="clang-22 libclang-rt-22-dev" ;;
+    arm | macos) more="clang-22 gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user-static xz-utils" ;;
     windows)
         more="wine wine64 xvfb xauth"
         command -v cargo >/dev/null || more="$more cargo-web" # for naga

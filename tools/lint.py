@@ -35,7 +35,7 @@ OF_GCC = re.compile(r' -(Wa,[^ "]+|mmem(set|cpy)-strategy=[^ "]+|fvect-cost-mode
                     r"|tree-loop-distribution|loop-[a-z-]+|ipa-(cp-clone|icf)|code-hoisting|thread-jumps|schedule-insns2))")
 PACKAGE = "bindings/python/spiraltorch/"
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "spiraltorch"
-CLANG_TIDY = "clang-tidy-14"
+CLANG_TIDY = "clang-tidy-22"
 FILES_PER_BATCH = 40
 
 
@@ -150,7 +150,7 @@ def checks(names: Sequence[str]) -> list[tuple[list[str], str]]:
     for name in names:
         suffix = Path(name).suffix
         if suffix in {".c", ".h", ".inc"}:
-            add("clang-format-14", ["clang-format-14", "--dry-run", "-Werror"], name)
+            add("clang-format-22", ["clang-format-22", "--dry-run", "-Werror"], name)
         if suffix == ".c" and name in known:
             add(CLANG_TIDY, [CLANG_TIDY, "--quiet", "-p", str(BUILD / "lint")], name)
         if suffix == ".py":

@@ -38,17 +38,11 @@ jobs:
     runs-on: ${{ contains(matrix.system, 'aarch64') && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
     container: { image: "buildpack-deps:bookworm-scm", options: --init --shm-size=2g }
     timeout-minutes: 45
-    env:
-      CC: ${{ endsWith(matrix.system, 'clang') && 'clang-14' || 'gcc' }}
     steps:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
       - uses: ./.github/actions/debian
-        with: { cache: "${{ matrix.system }}" }
-      - name: Install the compiler
-        run: |
-          . tools/packages.sh
-          need_packages "$CC"
+        with: { cache: "${{ matrix.system }}", gcc: "${{ endsWith(matrix.system, 'gcc') }}" }
       - run: sh ./test.sh medium
         env: { ST_TEST_CONFIGS: "8000", ST_TEST_WGPU_CONFIGS: "200" }
       - if: ${{ !cancelled() }}
@@ -60,11 +54,6 @@ jobs:
         uses: ./.github/actions/timings
         with: { python: python3 }
         env: { PYTHONPATH: build/release/python }
-      # The benchmark installs Highway with micromamba, because Debian 12's version has no VQSelect.
-      - if: ${{ !cancelled() && runner.arch == 'ARM64' }}
-        continue-on-error: true
-        uses: mamba-org/setup-micromamba@v2
-        with: { init-shell: none }
       - if: ${{ !cancelled() && runner.arch == 'ARM64' }}
         continue-on-error: true
         name: Time the NEON kernels
@@ -119,7 +108,7 @@ jobs:
           path: ~/.cache/spiraltorch/ccache
           key: macos-arm64/${{ github.sha }}
           restore-keys: macos-arm64/
-      - run: brew install ccache cmocka highway jansson ninja pkgconf
+      - run: brew install ccache cmake cmocka highway jansson ninja pkgconf
       - name: Build
         run: |
           . tools/cache.sh

@@ -35,7 +35,7 @@ jobs:
     runs-on: ubuntu-24.04
     container:
       image: buildpack-deps:bookworm-scm
-      # Docker's default profile forbids io_uring, and turning off address randomization for TSan.
+      # Docker's default profile forbids io_uring, and the turning off of address randomization that TSan may need.
       options: --init --shm-size=2g --security-opt seccomp=unconfined
     timeout-minutes: 120
     steps:
@@ -43,9 +43,6 @@ jobs:
         with: { persist-credentials: false }
       - uses: ./.github/actions/debian
         with: { cache: "nightly-${{ matrix.name }}" }
-      - if: matrix.parts == 'compilers'
-        uses: mamba-org/setup-micromamba@v2
-        with: { init-shell: none }
       - if: matrix.name == 'webgpu'
         name: Install MPI, without which data-parallel training on a GPU would be skipped
         run: sh tools/install_deps.sh mpi
@@ -94,7 +91,7 @@ jobs:
       - if: steps.probe.outputs.devices != '0'
         name: Compare mps:0 with the reference
         run: |
-          brew install ninja
+          brew install cmake ninja
           ST_WGPU_LIBRARY=$(sh tools/get_wgpu.sh)
           export ST_WGPU_LIBRARY
           cmake --preset release

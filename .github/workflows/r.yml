@@ -34,6 +34,9 @@ jobs:
         with: { python-version: "3.15" }
       - uses: r-lib/actions/setup-r@v2
         with: { r-version: "${{ matrix.r }}" }
+      - if: runner.os == 'Linux'
+        name: Choose GCC 14, since Ubuntu's default is older
+        run: mkdir -p ~/.R && echo 'CC = gcc-14' >~/.R/Makevars
       - run: sh tools/build_r_package.sh
       - name: R CMD check
         working-directory: build/r

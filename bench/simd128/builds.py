@@ -58,7 +58,7 @@ def build_native_library() -> Path:
 
 
 def build_aarch64_library(compiler: str) -> Path:
-    """Cross-build the static library with "gcc", or with "zig" as tools/build_wheels.sh does."""
+    """Cross-build the static library with Debian's "clang", or with "zig" as tools/build_wheels.sh does."""
     options = [f"-DCMAKE_TOOLCHAIN_FILE={ROOT}/cmake/aarch64.cmake"]
     if compiler == "zig":
         zig = execute("sh", ROOT / "tools/get_zig.sh").splitlines()[-1]

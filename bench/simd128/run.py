@@ -25,7 +25,7 @@ from simd128.measurements import Result, run_emulated, run_natively
 from simd128.workloads import FULL, SMALL
 
 HIGHWAY = "Highway"
-COMPILERS = ("gcc", "zig")
+COMPILERS = ("clang", "zig")
 CORES = "apple-m1,neoverse-n1,neoverse-v1,neoverse-v2"
 Column = dict[str, Result]  # by workload
 

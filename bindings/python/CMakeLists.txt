@@ -1,17 +1,14 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # The Python package: one extension module on the limited API, which serves Python 3.11 and later, and the .py files beside it.
 # <build>/python/spiraltorch can be imported as it is.
-set(module_component Development.Module)
-if(CMAKE_VERSION VERSION_GREATER_EQUAL 3.26)
-    set(module_component Development.SABIModule)
-endif()
+set(module_component Development.SABIModule)
 if(WIN32 AND CMAKE_CROSSCOMPILING) # tools/build_wheels.sh makes what this machine's Python does not have for Windows
     unset(module_component)
     add_library(Python::SABIModule INTERFACE IMPORTED)
     target_include_directories(Python::SABIModule INTERFACE "${Python_INCLUDE_DIR}")
     target_link_libraries(Python::SABIModule INTERFACE "${ST_PYTHON_IMPORT_LIBRARY}")
 endif()
-# A cross build uses this machine's Python, which needs no emulator. CMake 4.1 and later refuse to run it unless one is named.
+# A cross build uses this machine's Python, which needs no emulator. CMake refuses to run it unless one is named.
 if(CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR)
     set(CMAKE_CROSSCOMPILING_EMULATOR env)
 endif()
@@ -21,11 +18,7 @@ file(GLOB_RECURSE binding_sources CONFIGURE_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}
 # Linked from the library's objects, with what the shared library asks for: an archive of jansson's need not be made for this.
 add_library(spiraltorch_python MODULE ${binding_sources} $<TARGET_OBJECTS:spiraltorch_objects>)
 target_include_directories(spiraltorch_python PRIVATE src include "${PROJECT_SOURCE_DIR}/include")
-if(TARGET Python::SABIModule)
-    target_link_libraries(spiraltorch_python PRIVATE Python::SABIModule)
-else()
-    target_link_libraries(spiraltorch_python PRIVATE Python::Module)
-endif()
+target_link_libraries(spiraltorch_python PRIVATE Python::SABIModule)
 # Debian's pyconfig.h includes another from /usr/include, where a compiler with its own C library, such as conda's, does not look.
 if(Python_INCLUDE_DIRS MATCHES "^/usr/include/python" AND NOT "/usr/include" IN_LIST CMAKE_C_IMPLICIT_INCLUDE_DIRECTORIES)
     target_compile_options(spiraltorch_python PRIVATE -idirafter/usr/include)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 # Builds hiredis 0.14, which has only a Makefile, as a static library with a CMake toolchain file. tools/build_wheels.sh uses this, with
 # HIREDIS_SOURCE set to the unpacked release.
-cmake_minimum_required(VERSION 3.25...4.4)
+cmake_minimum_required(VERSION 4.4)
 project(hiredis VERSION 0.14.1 LANGUAGES C)
 
 set(sources alloc.c hiredis.c net.c read.c sds.c)

@@ -1,16 +1,14 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """How `spiraltorch bench` judges the library's own answers: cli/bench/bench_verify.c, called with right ones and wrong ones."""
 import ctypes
-import os
 import pathlib
-import shutil
 import subprocess
 
 import pytest
+from project_paths import CC
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 GROUPS = [f"-I{group}" for group in sorted((ROOT / "src").iterdir())]
-CC = shutil.which(os.environ.get("CC", "cc"))
 TOPK, MIDK, BOTTOMK, ROW = 0, 1, 2, [3, -1, 7, 7, 2, 7, -5, 0]
 
 # What the judge needs of the library: the size of an f32. Everything else is the real source.
@@ -31,11 +29,9 @@ int judge(int kind, long rows, long cols, long k, const float *input, float *val
 
 @pytest.fixture(scope="module")
 def judge(tmp_path_factory):
-    if CC is None:
-        pytest.skip("no C compiler: set CC")
     folder = tmp_path_factory.mktemp("judge")
     (folder / "driver.c").write_text(DRIVER)
-    build = subprocess.run([CC, "-std=gnu2x", "-shared", "-fPIC", "-O1", f"-I{ROOT}/cli", f"-I{ROOT}/include", *GROUPS,
+    build = subprocess.run([CC, "-std=gnu23", "-shared", "-fPIC", "-O1", f"-I{ROOT}/cli", f"-I{ROOT}/include", *GROUPS,
                             folder / "driver.c", ROOT / "cli/bench/bench_verify.c", ROOT / "cli/bench/bench_peers.c", "-o",
                             folder / "judge.so"], capture_output=True, text=True, timeout=900)
     assert build.returncode == 0, build.stderr

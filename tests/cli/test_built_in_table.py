@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 from cli_program import PROGRAM, SANITIZER, run
+from project_paths import CC
 
 ROOT = Path(__file__).resolve().parents[2]
 HEURISTICS_NONE = 2
@@ -63,7 +64,7 @@ def build(folder, header):
     (folder / "explain.c").write_text(EXPLAIN)
     groups = [f"-I{ROOT}/src/{group}" for group in ("core", "backends", "runtime")]
     libraries = ["-ljansson", *["-lhiredis"] * ("hiredis: no" not in run("version", check=0).out), "-lm", "-ldl", "-pthread"]
-    subprocess.run(["gcc", "-std=gnu2x", "-Wall", "-Wextra", "-Werror", f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *groups,
+    subprocess.run([CC, "-std=gnu23", "-Wall", "-Wextra", "-Werror", f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *groups,
                     folder / "explain.c", ROOT / "src/runtime/plan/choose.c", Path(PROGRAM).parent / "libspiraltorch.a", *libraries,
                     "-o", folder / "explain"], check=True, timeout=900)
 

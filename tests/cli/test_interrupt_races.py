@@ -10,7 +10,7 @@ import sys
 import pytest
 from cli_program import SANITIZER
 from patience import wait_until
-from project_paths import ROOT
+from project_paths import CC, ROOT
 from test_faults import hear_signals, hold_back, start
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux" or bool(SANITIZER) or not shutil.which("cc"),
@@ -79,6 +79,6 @@ def test_printing_a_row_costs_no_check_for_signals(tmp_path):
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGINT, 130), (signal.SIGTERM, -signal.SIGTERM)])
 def test_on_macos_a_signal_ends_a_wait(tmp_path, number, status):
     program, sources = tmp_path / "program", [ROOT / "tests/cli/macos_signals.c", ROOT / "cli/support/interrupt.c"]
-    subprocess.run(["cc", "-D__APPLE__", "-pthread", "-I", ROOT / "cli", "-I", ROOT / "include", *sources, "-ldl", "-o", program],
-                   check=True)
+    subprocess.run([CC, "-std=gnu23", "-D__APPLE__", "-pthread", "-I", ROOT / "cli", "-I", ROOT / "include", *sources, "-ldl",
+                    "-o", program], check=True)
     assert subprocess.run([program, str(number.value)], preexec_fn=hear_signals, timeout=900, check=False).returncode == status

@@ -14,6 +14,7 @@ import pytest
 
 from cli_program import PROGRAM, SANITIZER, answer, error, run
 from patience import wait_until
+from project_paths import CC
 
 ROOT = Path(__file__).resolve().parents[2]
 GROUPS = [f"-I{group}" for group in sorted((ROOT / "src").iterdir())]
@@ -327,7 +328,7 @@ def compile_probe(folder, header, language):
         command = ["g++", "-std=c++17", "-x", "c++", *common, probe]
     else:
         sanitize = ["-fsanitize=address,undefined"] if SANITIZER == "asan" else []
-        command = ["gcc", "-std=c17", *sanitize, *common, probe, BUILD / "libspiraltorch.a", "-ljansson", "-lm", "-pthread"]
+        command = [CC, "-std=c17", *sanitize, *common, probe, BUILD / "libspiraltorch.a", "-ljansson", "-lm", "-pthread"]
     subprocess.run([str(word) for word in command], check=True, timeout=900)
     return program
 
@@ -413,7 +414,7 @@ int main(void) {
 }
 """, encoding="utf-8")
     program = tmp_path / "calls"
-    subprocess.run(["gcc", "-std=gnu2x", *FLAGS, f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *GROUPS, source,
+    subprocess.run([CC, "-std=gnu23", *FLAGS, f'-DST_TABLE_HEADER="{header}"', f"-I{ROOT}/include", *GROUPS, source,
                     ROOT / "src/runtime/plan/choose.c", BUILD / "libspiraltorch.a", "-ljansson", "-lm", "-pthread", "-o", program],
                    check=True, timeout=900)
     done = subprocess.run([program], capture_output=True, text=True, timeout=900)
@@ -438,7 +439,7 @@ int main(void) {
 """, encoding="utf-8")
     program = tmp_path / "reads"
     sanitize = {"asan": ["-fsanitize=address,undefined"], "tsan": ["-fsanitize=thread"], None: []}[SANITIZER]
-    subprocess.run(["gcc", "-std=gnu2x", *FLAGS, *sanitize, f"-I{ROOT}/include", *GROUPS, source,
+    subprocess.run([CC, "-std=gnu23", *FLAGS, *sanitize, f"-I{ROOT}/include", *GROUPS, source,
                     ROOT / "src/core/base/default_json_parser.c", BUILD / "libspiraltorch.a", "-lm", "-pthread", "-o", program],
                    check=True, timeout=900)
     done = subprocess.run([program], capture_output=True, text=True, timeout=900)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Whole builds, as users make them, with the oldest GCC and with conda-forge's newest.
+"""Whole builds, as users make them, with conda-forge's newest GCC and Clang.
 
 conda's compilers have a C library of their own, so they cannot use most libraries of this system, although pkg-config reports them.
 """
@@ -13,8 +13,7 @@ import sys
 
 import pytest
 from building import run
-from host_compiler import OLDEST_GCC
-from project_paths import CACHE, ROOT
+from project_paths import CACHE, CC, ROOT
 
 CONDA = next(filter(None, map(shutil.which, ["micromamba", "mamba", "conda"])), None)
 PIP_COMMAND = "'pip install .'"
@@ -33,12 +32,6 @@ def install(name, packages):
     return folder
 
 
-def compiler_path(name):
-    if name == OLDEST_GCC:
-        return shutil.which(name) or pytest.skip(f"needs {name} (Debian: {name})")
-    return install(name, [name]) / "bin" / name
-
-
 @pytest.fixture
 def tree(tmp_path):
     """A copy of the sources, without what earlier builds downloaded."""
@@ -52,9 +45,9 @@ def build(command, tree, compiler):
     assert done.returncode == 0, done.stdout[-9000:] + done.stderr[-9000:]
 
 
-@pytest.mark.parametrize("name", [OLDEST_GCC, "gcc", "clang"])
+@pytest.mark.parametrize("name", ["gcc", "clang"])
 def test_pip_install(name, tree, tmp_path):
-    compiler = compiler_path(name)
+    compiler = install(name, [name]) / "bin" / name
     run([sys.executable, "-m", "venv", tmp_path / "env"])
     python = tmp_path / "env/bin/python"
     is_offline = name == "clang"  # as if the download of wgpu-native had failed
@@ -85,22 +78,22 @@ def test_the_c_tests_pass_with_cmocka_2(tree):
     """Debian has version 1, but Homebrew and conda-forge do not."""
     prefix = install("cmocka", ["cmocka>=2"])
     build(["cmake", "--preset", "release", "-DST_WARNINGS_AS_ERRORS=ON", f"-DCMOCKA_INCLUDE={prefix}/include",
-           f"-DCMOCKA_LIBRARY={prefix}/lib/libcmocka.so"], tree, "cc")
-    build(["cmake", "--build", "--preset", "release"], tree, "cc")
+           f"-DCMOCKA_LIBRARY={prefix}/lib/libcmocka.so"], tree, CC)
+    build(["cmake", "--build", "--preset", "release"], tree, CC)
     assert str(prefix) in (tree / "build/release/compile_commands.json").read_text(encoding="utf-8")
     build(["ctest", "--test-dir", "build/release", "-L", "^(unit|kernel)$", "-L", "^cmocka$", f"-j{os.cpu_count()}", "--no-tests=error",
-           "--output-on-failure"], tree, "cc")
+           "--output-on-failure"], tree, CC)
 
 
 def test_the_tests_pass_without_optional_libraries(tree):
     """CMake builds the tests by default if it finds cmocka. The copied tree has no wgpu-native. Without optimization, every call stays."""
     without = [f"-DST_{name}=OFF" for name in ("HIREDIS", "JANSSON", "LIBURING", "MPI", "PICTURE", "UNPACK")]
     build(["cmake", "-G", "Ninja", "-B", "build", "-DCMAKE_BUILD_TYPE=None", "-DST_ISAS=portable", "-DST_WARNINGS_AS_ERRORS=ON",
-           f"-DST_TEST_PYTHON={sys.executable}", *without], tree, "cc")
-    build(["cmake", "--build", "build"], tree, "cc")
+           f"-DST_TEST_PYTHON={sys.executable}", *without], tree, CC)
+    build(["cmake", "--build", "build"], tree, CC)
 
     assert "wgpu: no" in run([tree / "build/spiraltorch", "version"])
     assert (tree / "build/tests/unit/test_devices").is_file(), "needs cmocka (Debian: libcmocka-dev)"
 
     build(["ctest", "--test-dir", "build", "-L", "^(unit|cli)$", "-L", "^quick$", f"-j{os.cpu_count()}", "--no-tests=error",
-           "--output-on-failure"], tree, "cc")
+           "--output-on-failure"], tree, CC)

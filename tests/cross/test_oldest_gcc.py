@@ -1,43 +1,45 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The library, the CLI and the Python extension pass the front end of GCC 12, the compiler of Debian 12."""
-import re
-import shutil
+"""The source bundle passes the front end of GCC 14, and tells an older compiler or standard what it needs. tests/r runs its code."""
+import os
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from cross_compiler import HEADER_FOLDERS
-from host_compiler import OLDEST_GCC, HostCompiler
-from project_paths import ROOT
-
-pytestmark = pytest.mark.skipif(shutil.which(OLDEST_GCC) is None, reason=f"needs {OLDEST_GCC} (Debian: {OLDEST_GCC})")
-
-# Versions of GCC differ in what they add to standard C. Kernel templates are full of that.
-EXTENSIONS = re.compile(r'__builtin_|__attribute__|__asm__|_Pragma|#pragma|\b_mm|\.inc"')
+from oldest_gcc import oldest_gcc
+from project_paths import CC, ROOT
 
 
 @pytest.fixture(scope="module")
-def compiler(tmp_path_factory):
-    return HostCompiler(OLDEST_GCC, tmp_path_factory.mktemp("gcc"), "-DST_WARNINGS_AS_ERRORS=ON")
+def bundle(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("bundle")
+    subprocess.run([sys.executable, ROOT / "tools/make_bundle.py", folder], check=True)
+    return folder
 
 
-def test_sources_with_extensions_compile(compiler):
-    """For a header with extensions, one source that includes it is enough."""
-    texts = {source: source.read_text(encoding="utf-8") for source in compiler.flags}
-    sources = {source for source, text in texts.items() if EXTENSIONS.search(text)}
-    for header in (path for folder in HEADER_FOLDERS for path in (ROOT / folder).rglob("*.h")):
-        if EXTENSIONS.search(header.read_text(encoding="utf-8")):
-            sources.update([source for source, text in texts.items() if f'{header.name}"' in text][:1])
-    assert ROOT / "src/core/tensor/conv_kernels_portable.c" in sources
-    errors = compiler.check(sources)
-    assert not errors, errors
+def errors(bundle, compiler, source, *options):
+    command = [compiler, "-Iinclude", "-Isrc", "-std=gnu23", "-fsyntax-only", *options, source]
+    done = subprocess.run(command, cwd=bundle, capture_output=True, text=True, check=False)
+    return "" if done.returncode == 0 else done.stderr or f"{source}: status {done.returncode}"
 
 
-@pytest.mark.long
-def test_all_sources_compile(compiler):
-    errors = compiler.check(compiler.flags)
-    assert not errors, errors
+def test_every_source_compiles(bundle):
+    compiler, sources = oldest_gcc(), sorted(bundle.glob("src/**/*.c"))
+    assert len(sources) > 100
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        assert "".join(pool.map(lambda source: errors(bundle, compiler, source), sources)) == ""
 
 
-def test_a_builtin_of_a_later_version_is_an_error(compiler, tmp_path):
+def test_a_builtin_of_a_later_version_is_an_error(bundle, tmp_path):
     source = tmp_path / "later.c"
-    source.write_text("int bits(unsigned x) { return __builtin_popcountg(x); }\n", encoding="utf-8")
-    assert "__builtin_popcountg" in compiler.diagnostics([source], like=ROOT / "cli/main.c")
+    source.write_text("unsigned turn(unsigned x) { return __builtin_stdc_rotate_left(x, 1); }\n", encoding="utf-8")
+    assert "__builtin_stdc_rotate_left" in errors(bundle, oldest_gcc(), source)
+
+
+def test_another_build_system_is_told_of_an_older_standard(bundle):
+    assert "or later, with -std=gnu23" in errors(bundle, CC, "src/base/fail.c", "-std=gnu17")
+
+
+def test_make_names_the_compilers_if_its_own_is_too_old(bundle):
+    done = subprocess.run(["make", "-j2", "CC=false"], cwd=bundle, capture_output=True, text=True, check=False)
+    assert done.returncode != 0 and done.stderr.count("needs GCC 14, Clang 19 or a later one") == 1

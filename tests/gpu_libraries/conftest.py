@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 from cuda_without_gpu import DRIVERS
-from project_paths import ROOT
+from project_paths import CC, ROOT
 
 HEADERS = Path(sysconfig.get_path("purelib"), "nvidia/cu13/include")
 SOURCES = [ROOT / "tests" / name for name in ("gpu_libraries/driver_shim.c", "torch_cuda/runtime_shim.c", "support/deadline.c")]
@@ -41,7 +41,7 @@ def environment(tmp_path_factory):
     library, others = folder / "libcudart.so.13", folder / "others.c"
     others.write_text(other_functions(), encoding="utf-8")
     options = ["-shared", "-fPIC", "-pthread", f"-Wl,-Bsymbolic,-soname,{library.name}", f"-I{ROOT}/src/backends", f"-I{ROOT}/src/core"]
-    subprocess.run(["cc", *options, *SOURCES, others, "-o", library, "-ldl"], check=True, timeout=900)
+    subprocess.run([CC, "-std=gnu23", *options, *SOURCES, others, "-o", library, "-ldl"], check=True, timeout=900)
     for name in ("libcuda.so.1", "libnvidia-ml.so.1"):
         (folder / name).symlink_to(library)
     return os.environ | {

@@ -44,6 +44,12 @@ def kinds(tmp_path_factory):
     return sorted(folder.iterdir())
 
 
+def test_one_kernel_of_each_kind_compiles(compiler, kinds):
+    assert len(kinds) > 20
+    for path in kinds:
+        assert compiler.compile(path.read_text(encoding="utf-8"), "sm_90").cubin.startswith(b"\x7fELF"), path.name
+
+
 @pytest.mark.parametrize("architecture", ["sm_80", "sm_90"])
 def test_the_filter_of_a_full_device(compiler, kinds, architecture):
     path = next(path for path in kinds if path.stem.endswith("filter-32"))

@@ -22,7 +22,7 @@ def test_what_asks_the_system():
              if SYSTEM.search(path.read_text(encoding="utf-8")) and not OTHERS.search(str(path))]
     assert len(files) > 40
     headers = [word for folder in ("include", "libc/include/any-darwin-any") for word in ("-isystem", program.parent / "lib" / folder)]
-    compile_words = [program, "clang", "-target", "x86_64-apple-macos11", "-std=gnu2x", "-w", "-nostdinc", *headers,
+    compile_words = [program, "clang", "-target", "x86_64-apple-macos11", "-std=gnu23", "-w", "-nostdinc", *headers,
                      *(f'-DST_{name}_TEXT="0"' for name in ("VERSION", "ISAS", "COMPONENTS")),
                      f"-I{ROOT}/include", *GROUPS, f"-I{ROOT}/cli"]
     run([*compile_words, "-fsyntax-only", *files])

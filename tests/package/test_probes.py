@@ -6,7 +6,7 @@ import sys
 
 import pytest
 from building import run
-from project_paths import ROOT
+from project_paths import CC, ROOT
 
 PROJECT = f"""cmake_minimum_required(VERSION 3.25)
 project(probes C)
@@ -52,15 +52,26 @@ def test_a_library_counts_only_if_it_compiles_and_links(tmp_path):
     assert found() == {"usable", "loaded", "foreign_headers"}
 
 
-@pytest.mark.parametrize(("name", "version", "verdict"), [
-    ("GNU", "11.4.0", "GCC 11.4.0 is too old: set CC"), ("GNU", "12.1.0", ""), ("Clang", "13.0.1", "Clang 13.0.1 is too old: set CC"),
-    ("Clang", "14.0.0", ""), ("AppleClang", "13.1.6", "")])
-def test_only_an_old_compiler_is_refused(name, version, verdict):
-    done = subprocess.run(["cmake", f"-DCMAKE_C_COMPILER_ID={name}", f"-DCMAKE_C_COMPILER_VERSION={version}",
-                           "-P", ROOT / "cmake/st_compiler_check.cmake"],
-                          env={"PATH": os.environ["PATH"]}, capture_output=True, text=True, timeout=900, check=False)
-    assert (done.returncode != 0) == bool(verdict) == bool(done.stderr)
-    assert verdict in " ".join(done.stderr.split())
+@pytest.mark.parametrize(("macros", "is_refused"), [
+    ("-D__GNUC__=15", True), ("-D__GNUC__=16", False),
+    ("-D__clang__ -D__clang_major__=21", True), ("-D__clang__ -D__clang_major__=22", False),
+    ("-D__clang__ -D__clang_major__=17 -D__apple_build_version__", False),
+    ("-D__clang__ -D__clang_major__=16 -D__apple_build_version__ -Dconstexpr=unknown", True)])
+def test_only_an_old_compiler_is_refused(tmp_path, macros, is_refused):
+    """The build's compiler poses as another through its predefined macros."""
+    (tmp_path / "CMakeLists.txt").write_text(
+        f'cmake_minimum_required(VERSION 4.4)\nproject(p C)\nset(CMAKE_C_FLAGS "-U__GNUC__ -U__clang__ -U__clang_major__ {macros}")\n'
+        f'include("{ROOT}/cmake/st_compiler_check.cmake")\n', encoding="utf-8")
+    done = subprocess.run(["cmake", "-G", "Ninja", "-S", tmp_path, "-B", tmp_path / "build", f"-DCMAKE_C_COMPILER={CC}"],
+                          capture_output=True, text=True, timeout=900, check=False)
+    said = " ".join(done.stderr.split())
+    assert (done.returncode != 0) == is_refused == ("is too old: set CC to GCC 16" in said) == ("Without root" in said)
+
+
+def test_an_old_cmake_is_told_how_to_get_a_newer_one(tmp_path):
+    (tmp_path / "old.cmake").write_text(f'set(CMAKE_VERSION 4.3.1)\ninclude("{ROOT}/CMakeLists.txt")\n', encoding="utf-8")
+    done = subprocess.run(["cmake", "-P", tmp_path / "old.cmake"], capture_output=True, text=True, timeout=900, check=False)
+    assert "CMake 4.3.1 is too old" in done.stderr and "pip install cmake" in " ".join(done.stderr.split())
 
 
 def test_msvc_gets_one_message_before_anything_else_is_probed(tmp_path):

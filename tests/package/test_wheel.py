@@ -18,7 +18,7 @@ from pathlib import Path
 
 import mock_wgpu
 import pytest
-from project_paths import CACHE
+from project_paths import CACHE, CC
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
@@ -118,7 +118,7 @@ def build(python, source, tmp_path_factory):
 
     def pip(*words, **environment):
         return run([*without_network(), python, "-m", "pip", *words, "--no-index", "--no-deps", "--no-build-isolation", "--no-cache-dir",
-                    *settings], folder, CC="cc", CCACHE_BASEDIR=source, **environment)
+                    *settings], folder, CC=CC, CCACHE_BASEDIR=source, **environment)
     return pip
 
 

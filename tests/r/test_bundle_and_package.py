@@ -10,7 +10,8 @@ import sys
 from pathlib import Path
 
 import pytest
-from project_paths import BUILD, ROOT
+from oldest_gcc import oldest_gcc
+from project_paths import BUILD, CC, ROOT
 
 HERE = Path(__file__).parent
 MATRIXSTATS = Path("/usr/share/doc/r-cran-matrixstats/tests")
@@ -69,14 +70,14 @@ def tarball(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def installed(tarball, tmp_path_factory):
-    return install(tarball, tmp_path_factory.mktemp("installed"), run("R", "CMD", "config", "CC").strip())
+    return install(tarball, tmp_path_factory.mktemp("installed"), CC)
 
 
 @pytest.fixture(scope="module")
 def bundle(installed, tmp_path_factory):
     """A copy of the package's bundle, with the optional files compiled too."""
     whole = shutil.copytree(installed / "spiraltorch/src/bundle", tmp_path_factory.mktemp("whole") / "bundle")
-    run("make", f"CC={CCACHE} cc", cwd=whole)
+    run("make", f"CC={CCACHE} {CC}", cwd=whole)
     return whole
 
 
@@ -110,8 +111,10 @@ def test_the_bundle_gives_the_results_of_the_library(bundle, expected):
     assert_same_results(bundle, expected, disabled=("", "avx512", "avx512,avx2", "avx512,avx2,sse42,neon"))
 
 
-@pytest.mark.parametrize("compiler", ["gcc", "clang-14"])
+@pytest.mark.parametrize("compiler", ["gcc-14", "clang-22"])
 def test_no_flag_changes_the_results_or_overflows_the_stack(tmp_path, expected, compiler):
+    if compiler == "gcc-14":
+        compiler = oldest_gcc()
     need(compiler)
     run(sys.executable, ROOT / "tools/make_bundle.py", tmp_path)
     run("make", f"CC={CCACHE} {compiler}", f"CFLAGS=-O0 {LOOSE_ARITHMETIC}", cwd=tmp_path)
@@ -119,7 +122,7 @@ def test_no_flag_changes_the_results_or_overflows_the_stack(tmp_path, expected, 
 
     # Another build system gets only the pragmas. These files have the sums and conversions that reassociation breaks.
     for source in [*tmp_path.glob("src/robust/robust_kernels_*.c"), *tmp_path.glob("src/cpu/quantiles/quantile_kernels_avx2.c")]:
-        flags = ["-Iinclude", "-Isrc", "-O2", *LOOSE_ARITHMETIC.split(), "-ffp-contract=off"]
+        flags = ["-Iinclude", "-Isrc", "-std=gnu23", "-O2", *LOOSE_ARITHMETIC.split(), "-ffp-contract=off"]
         run(*CCACHE.split(), compiler, *flags, "-c", source.relative_to(tmp_path), "-o", source.with_suffix(".o"), cwd=tmp_path)
     assert_same_results(tmp_path, expected, disabled=("", "avx512", "avx512,avx2,sse42,neon"))
 
@@ -127,7 +130,7 @@ def test_no_flag_changes_the_results_or_overflows_the_stack(tmp_path, expected, 
 @pytest.mark.parametrize(("flags", "status", "message"), [("-O0", 0, "compile this kernel file with -O2"), ("-Ofast", 1, "-fno-fast-math")])
 def test_other_build_systems_are_told_of_bad_flags(tmp_path, flags, status, message):
     run(sys.executable, ROOT / "tools/make_bundle.py", tmp_path)
-    command = ["cc", "-Iinclude", "-Isrc", "-Werror", "-fsyntax-only", flags, "src/robust/robust_kernels_portable.c"]
+    command = [CC, "-Iinclude", "-Isrc", "-std=gnu23", "-Werror", "-fsyntax-only", flags, "src/robust/robust_kernels_portable.c"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
     assert done.returncode == status and message in done.stderr
 
@@ -153,7 +156,7 @@ def test_a_bootstrapped_package_stands_alone_and_its_bundle_takes_cflags(tmp_pat
     # Thread-local variables link into a shared library only with -fPIC.
     bundle = package / "src/bundle"
     source = next(path for path in sorted(bundle.glob("src/base/*.c")) if "_Thread_local" in path.read_text(encoding="utf-8"))
-    assert "-O2" in run("make", source.with_suffix(".o"), cwd=bundle, CFLAGS="-fPIC")
+    assert "-O2" in run("make", source.with_suffix(".o"), f"CC={CC}", cwd=bundle, CFLAGS="-fPIC")
     run("cc", "-shared", source.with_suffix(".o"), "-o", tmp_path / "plugin.so")
 
 
@@ -199,7 +202,7 @@ def test_slow_matrixstats_suite(installed, name, suffix):
 
 
 def test_slow_cran_check(tarball, tmp_path):
-    makevars = write_makevars(tmp_path, run("R", "CMD", "config", "CC").strip())
+    makevars = write_makevars(tmp_path, CC)
     # An empty local repository stands for CRAN and Bioconductor, so that the check needs no network.
     (tmp_path / "src/contrib").mkdir(parents=True)
     (tmp_path / "src/contrib/PACKAGES").touch()
@@ -212,18 +215,18 @@ def test_slow_cran_check(tarball, tmp_path):
 
 
 def test_slow_clang_with_address_sanitizer(tarball, tmp_path):
-    need("clang-14")
-    runtime = run("clang-14", f"-print-file-name=libclang_rt.asan-{platform.machine()}.so").strip()
-    install(tarball, tmp_path, "clang-14", "CFLAGS = -O1 -Wall -pedantic -Werror -fsanitize=address\n", "--no-test-load")
+    need("clang-22")
+    runtime = run("clang-22", f"-print-file-name=libclang_rt.asan-{platform.machine()}.so").strip()
+    install(tarball, tmp_path, "clang-22", "CFLAGS = -O1 -Wall -pedantic -Werror -fsanitize=address\n", "--no-test-load")
     for script in (tmp_path / "spiraltorch/tests").glob("*.R"):
         run("Rscript", script, cwd=script.parent, R_LIBS=tmp_path / "library", LD_PRELOAD=runtime, ASAN_OPTIONS="detect_leaks=0",
             ST_TEST_LARGE="")
 
 
 def test_slow_bundle_for_arm64(tmp_path, expected):
-    compiler = "aarch64-linux-gnu-gcc"
-    need(compiler)
-    need("qemu-aarch64-static")
+    linker = "aarch64-linux-gnu-gcc"
+    for program in ("clang-22", linker, "qemu-aarch64-static"):
+        need(program)
     run(sys.executable, ROOT / "tools/make_bundle.py", tmp_path)
-    run("make", f"CC={CCACHE} {compiler}", "AR=aarch64-linux-gnu-ar", cwd=tmp_path)
-    assert_same_results(tmp_path, expected, compiler, ("qemu-aarch64-static", "-L", "/usr/aarch64-linux-gnu"))
+    run("make", f"CC={CCACHE} clang-22 --target=aarch64-linux-gnu", "AR=aarch64-linux-gnu-ar", cwd=tmp_path)
+    assert_same_results(tmp_path, expected, linker, ("qemu-aarch64-static", "-L", "/usr/aarch64-linux-gnu"))

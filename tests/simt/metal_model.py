@@ -56,7 +56,7 @@ def main(words: list[str]) -> None:
     if entry is not None:
         Path(source).write_text(as_on_metal(text, entry), encoding="utf-8")
         words = [*OPTIONS, *(word for word in words if word[:2] in ("-I", "-D")), source, "-lm", "-o", library]
-        os.environ["ST_SIMT_CXX"] = "clang-14"
+        os.environ["ST_SIMT_CXX"] = "clang-22"
 
     os.execv(CACHED_COMPILER, [CACHED_COMPILER, *words])
 

@@ -17,7 +17,7 @@ EMULATOR = str(BUILD / "tests/simt/libsimt.so")
 # The model starts once for each kernel, and a version manager's `python3` would take longer than a cached compilation.
 METAL = {"ST_SIMT_COMPILER": str(ROOT / "tests/simt/metal_model.py"),
          "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"}
-needs_clang = pytest.mark.skipif(shutil.which("clang-14") is None, reason="needs Clang (Debian: clang-14)")
+needs_clang = pytest.mark.skipif(shutil.which("clang-22") is None, reason="needs Clang (Debian: clang-22)")
 HAZARDS = [pytest.param(METAL, id="metal", marks=needs_clang), pytest.param({"ST_SIMT_ORDER": "1"}, id="order")]
 
 # Only rules pick the first three. The others search for a NaN, or serve rows beyond a binding, views and shards.

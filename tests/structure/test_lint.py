@@ -11,7 +11,7 @@ from project_paths import ROOT
 
 LICENCE = "SPDX-License-Identifier: AGPL-3.0-or-later"
 FAULTY = {
-    "spread.c": (f"/* {LICENCE} */\n/* spread.c - a line that is not laid out. */\nint  st_spread( void );\n", "clang-format-14"),
+    "spread.c": (f"/* {LICENCE} */\n/* spread.c - a line that is not laid out. */\nint  st_spread( void );\n", "clang-format-22"),
     "unused.py": (f'# {LICENCE}\n"""An import that nothing uses."""\nimport os\n', "ruff"),
     "quotes.sh": (f'#!/bin/sh\n# {LICENCE}\nrm -r $1\n', "shellcheck"),
 }
@@ -46,7 +46,7 @@ def test_a_fault_is_found(folder, name):
     assert " 1 failed" in done.stdout and not any(path.name in done.stdout for path in clean), done.stdout
 
 
-@pytest.mark.skipif(not all(map(shutil.which, ("cc", "git", "clang-tidy-14"))), reason="cc, git or clang-tidy-14 is not installed")
+@pytest.mark.skipif(not all(map(shutil.which, ("cc", "git", "clang-tidy-22"))), reason="cc, git or clang-tidy-22 is not installed")
 def test_a_header_that_hides_another_outdates_the_cached_result(tmp_path):
     def stamp():
         tidy_stamp = runpy.run_path(str(ROOT / "tools/lint.py"))["tidy_stamp"]

@@ -15,7 +15,7 @@ TOOLS = {
     "install_deps.sh": 'echo "installing $*"',
     "cache.sh": "ST_CACHE=cache",
     "progress.sh": "report_progress() { cat; }",
-    "build_tools.sh": "cmake() { false; }",
+    "build_tools.sh": "use_build_tools() { :; }; cmake() { false; }",
     "get_wgpu.sh": "exit 1",
     "get_test_python.sh": f"echo {shlex.quote(sys.executable)}",
     "get_python_peers.sh": "echo peers-environment",

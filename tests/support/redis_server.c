@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* redis_server.c - a process or a thread that answers on loopback. */
-#define _GNU_SOURCE /* pipe2, usleep under -std=c17 */
+#define _GNU_SOURCE /* pipe2, usleep */
 #include "redis_server.h"
 
 #include <arpa/inet.h>

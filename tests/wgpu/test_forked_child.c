@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_forked_child.c - a device in a child of fork: refused plainly, never asked, and freed, while the parent's threads were using it. */
-#define _GNU_SOURCE /* fork and alarm under -std=c17 */
+#define _GNU_SOURCE /* fork and alarm */
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_listing.c - WebGPU devices as a context lists them: what is said of them, who picks them, and what measurements are named. */
-#define _GNU_SOURCE /* setenv under -std=c17 */
+#define _GNU_SOURCE /* setenv */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_lost_driver.c - a driver that loses its device, drops work or runs out of memory: an error, and the process goes on. */
-#define _GNU_SOURCE /* setenv under -std=c17 */
+#define _GNU_SOURCE /* setenv */
 #include <dlfcn.h>
 #include <limits.h>
 #include <sched.h>

@@ -3,7 +3,7 @@
  * test_resident.c - a WebGPU device through the public headers: its memory, plans that run there, a program's own device,
  * buffers and encoders, many calls and threads, and a device that is destroyed under them.
  */
-#define _GNU_SOURCE /* nanosleep and sysconf under -std=c17 */
+#define _GNU_SOURCE /* nanosleep and sysconf */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

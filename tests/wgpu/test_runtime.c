@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_runtime.c - programs on a WebGPU device: recorded, submitted, waited for; what goes wrong, and what is left. */
-#define _GNU_SOURCE /* nanosleep under -std=c17 */
+#define _GNU_SOURCE /* nanosleep */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* index_file.c - opens and maps the file of an index, and finds out whether another process has changed it. */
-#define _GNU_SOURCE /* realpath and F_DUPFD_CLOEXEC under -std=c17 */
+#define _GNU_SOURCE /* realpath and F_DUPFD_CLOEXEC */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>

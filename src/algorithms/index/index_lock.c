@@ -5,7 +5,7 @@
  * A blocking flock has no timeout, so a waiter polls, with exponential backoff. It would rarely hit the gap between two saves of a busy
  * writer, which therefore pauses for longer than the polling interval after holding the lock for a whole turn.
  */
-#define _GNU_SOURCE /* realpath, lstat and nanosleep under -std=c17 */
+#define _GNU_SOURCE /* realpath, lstat and nanosleep */
 #include "index/index_lock.h"
 
 #include <errno.h>

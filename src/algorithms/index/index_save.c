@@ -6,7 +6,7 @@
  * Small parts waste space and slow loading, so a save merges all parts once the small ones are 1 / MERGE_SHARE of the file. Each appended
  * byte thus causes at most MERGE_SHARE more to be written. A merge keeps the file's format, and is skipped if it fails.
  */
-#define _GNU_SOURCE /* fchown, ftruncate and fsync under -std=c17 */
+#define _GNU_SOURCE /* fchown, ftruncate and fsync */
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* key_table.c - an open-addressing hash table, with a chain of rows for each key. */
-#define _GNU_SOURCE /* clock.h under -std=c17 */
+#define _GNU_SOURCE /* clock.h */
 #include "index/key_table.h"
 
 #include <stdatomic.h>

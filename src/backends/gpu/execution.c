@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* execution.c - creates, records, submits and polls GPU executions, and retries those that can recover. */
-#define _GNU_SOURCE /* clock.h under -std=c17 */
+#define _GNU_SOURCE /* clock.h */
 #include "gpu/execution.h"
 
 #include <string.h>

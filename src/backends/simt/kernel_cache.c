@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* kernel_cache.c - reads, writes and evicts compiled kernels on disk. */
-#define _GNU_SOURCE /* declares openat and related functions under -std=c17 */
+#define _GNU_SOURCE /* declares openat and related functions */
 #include "simt/kernel_cache.h"
 
 #include <dirent.h>

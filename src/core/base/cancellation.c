@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* cancellation.c - cooperative cancellation; see cancellation.h. */
-#define _GNU_SOURCE /* clock_gettime under -std=c17 */
+#define _GNU_SOURCE /* clock_gettime */
 #include "base/cancellation.h"
 
 #include "base/clock.h"

@@ -14,7 +14,7 @@
  * the mount point is read: it is either an ancestor, whose limits apply, or the container's own cgroup. See Linux's
  * Documentation/admin-guide/cgroup-v2.rst ("Namespace") and scheduler/sched-bwc.rst.
  */
-#define _GNU_SOURCE /* strtok_r under -std=c17 */
+#define _GNU_SOURCE /* strtok_r */
 #include "base/cgroups.h"
 
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* memory.c - libc and POSIX threads as the default host, and allocation through it. */
-#define _GNU_SOURCE /* pthread_sigmask under -std=c17 */
+#define _GNU_SOURCE /* pthread_sigmask */
 #include "base/memory.h"
 
 #include <pthread.h>

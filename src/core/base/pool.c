@@ -15,7 +15,7 @@
  * A child of fork has none of the threads, and what they were about to do stands still in the gate, the counts and the mutex. The
  * first call there makes all of it anew; destroying waits for nobody.
  */
-#define _GNU_SOURCE /* sched_yield and clock_gettime under -std=c17 */
+#define _GNU_SOURCE /* sched_yield and clock_gettime */
 #include "base/pool.h"
 
 #include <pthread.h>

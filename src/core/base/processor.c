@@ -95,14 +95,13 @@ static uint32_t detect_isas(void) {
 }
 
 static uint32_t detect_features(void) {
-    enum { AVX512_VNNI_BIT = 1 << 11, AVX_VNNI_BIT = 1 << 4 }; /* older versions of <cpuid.h> lack them */
     uint32_t features = 0, last_subleaf, a, b, c, d;
 #if defined(ST_EMULATED_AVX512)
     features = ST_FEATURE_AVX512_VNNI | ST_FEATURE_AVX_VNNI;
 #endif
     if (!__get_cpuid_count(7, 0, &last_subleaf, &b, &c, &d)) return features;
-    if (c & AVX512_VNNI_BIT) features |= ST_FEATURE_AVX512_VNNI;
-    if (last_subleaf >= 1 && __get_cpuid_count(7, 1, &a, &b, &c, &d) && (a & AVX_VNNI_BIT)) features |= ST_FEATURE_AVX_VNNI;
+    if (c & bit_AVX512VNNI) features |= ST_FEATURE_AVX512_VNNI;
+    if (last_subleaf >= 1 && __get_cpuid_count(7, 1, &a, &b, &c, &d) && (a & bit_AVXVNNI)) features |= ST_FEATURE_AVX_VNNI;
     return features;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* random_seed.c - st_fresh_seed: a seed from the operating system's random source, or from the clock if there is none. */
-#define _GNU_SOURCE /* syscall under -std=c17 */
+#define _GNU_SOURCE /* syscall */
 #include <stdatomic.h>
 #include <time.h>
 #ifdef __linux__

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* array_reader.c - arrays from .npy and raw binary files and pipes. */
-#define _GNU_SOURCE /* posix_fadvise under -std=c17 */
+#define _GNU_SOURCE /* posix_fadvise */
 #include "io/array_reader.h"
 
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* lock_file.c - see lock_file.h. */
-#define _GNU_SOURCE /* declares flock, O_CLOEXEC and the functions that clock.h calls, under -std=c17 */
+#define _GNU_SOURCE /* declares flock, O_CLOEXEC and the functions that clock.h calls, */
 #include "io/lock_file.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* open_data.c - detects a file's format from its first bytes, and adds the stream filters that decode it. */
-#define _GNU_SOURCE /* access under -std=c17 */
+#define _GNU_SOURCE /* access */
 #include "io/open_data.h"
 
 #include <stdio.h>

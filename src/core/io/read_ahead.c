@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* read_ahead.c - a ring of blocks between a reading thread and its consumer. */
-#define _GNU_SOURCE /* fcntl's FD_CLOEXEC and pipe under -std=c17 */
+#define _GNU_SOURCE /* fcntl's FD_CLOEXEC and pipe */
 #include "io/read_ahead.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* source.c - a file or pipe opened for reading. */
-#define _GNU_SOURCE /* O_CLOEXEC and pread under -std=c17 */
+#define _GNU_SOURCE /* O_CLOEXEC and pread */
 #include "io/source.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* state_folder.c - the state folder's place, from the environment. */
-#define _GNU_SOURCE /* mkdir and access under -std=c17 */
+#define _GNU_SOURCE /* mkdir and access */
 #include "io/state_folder.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* temp_files.c - names and locks temporary files, and removes stale ones. */
-#define _GNU_SOURCE /* declares fdopendir, fstatat and flock under -std=c17 */
+#define _GNU_SOURCE /* declares fdopendir, fstatat and flock */
 #include "io/temp_files.h"
 
 #include <dirent.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* whole_file.c - a file that appears under its name whole or not at all. */
-#define _GNU_SOURCE /* O_TMPFILE, openat and linkat under -std=c17 */
+#define _GNU_SOURCE /* O_TMPFILE, openat and linkat */
 #include "io/whole_file.h"
 
 #include <errno.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* locks.c - the contended path of the locks in locks.h. */
-#define _GNU_SOURCE /* nanosleep under -std=c17 */
+#define _GNU_SOURCE /* nanosleep */
 #include "autograd/locks.h"
 
 #include <sched.h>

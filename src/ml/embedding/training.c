@@ -10,7 +10,7 @@
  * trained there and then scaled into the requested ball. This is not done below ROOMY dimensions, where points must pass each other to
  * find their angles, and need the long-range gradients.
  */
-#define _GNU_SOURCE /* clock_gettime under -std=c17 */
+#define _GNU_SOURCE /* clock_gettime */
 #include "embedding/training.h"
 
 #include <math.h>

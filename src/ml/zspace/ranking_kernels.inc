@@ -98,10 +98,9 @@ static size_t count_inside(const st_ranking_points *points, const int64_t *rows,
  * With a and b for the gaps of u and v, e = |u - v|, x = sqrt(c / (a b)) e and y = sqrt(1 + x^2):
  *     d = 2 asinh(x) / sqrt(c) = 2 log(x + y) / sqrt(c), and log(x + y) = log1p(x + x^2 / (1 + y))
  * Derived by v, the way to x goes through e and through b: pull = 2 / (sqrt(a b) e y), push = 2 sqrt(c) x / (b y).
- * Not to be inlined: there GCC 12 makes no vector code of the loop.
  */
-__attribute__((noinline)) static void relate_lanes(float root, float anchor_gap, const float *restrict squares_apart,
-                                                   const float *restrict gaps, size_t lanes, relation *restrict to) {
+static void relate_lanes(float root, float anchor_gap, const float *restrict squares_apart, const float *restrict gaps, size_t lanes,
+                         relation *restrict to) {
     const float least = 0x1p-100f; /* keeps e from 0, so that points on top of each other pull by nothing instead of 0 / 0 */
     const float scale = 2 / root;
     for (size_t l = 0; l < lanes; l++) {

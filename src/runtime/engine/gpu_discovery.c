@@ -5,7 +5,7 @@
  * Calls on the CPU run during discovery without a lock, because it writes nothing that they read. The lock is a word that identifies its
  * holder's process, not a mutex, so that a forked child can take it over from a thread that exists only in the parent.
  */
-#define _GNU_SOURCE /* nanosleep under -std=c17 */
+#define _GNU_SOURCE /* nanosleep */
 #include "engine/gpu_discovery.h"
 
 #include <stdio.h>

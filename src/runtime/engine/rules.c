@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* rules.c - finds the rule programs, and says what is wrong with them. */
-#define _GNU_SOURCE /* environ under -std=c17 */
+#define _GNU_SOURCE /* environ */
 #include "engine/rules.h"
 
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* transfer.c - measuring copies and launches, and keeping what was measured. */
-#define _GNU_SOURCE /* clock_gettime under -std=c17 */
+#define _GNU_SOURCE /* clock_gettime */
 #include "engine/transfer.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* observation_log.c - appends to, rotates and reads the trial log. */
-#define _GNU_SOURCE /* O_CLOEXEC under -std=c17 */
+#define _GNU_SOURCE /* O_CLOEXEC */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

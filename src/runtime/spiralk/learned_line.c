@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* learned_line.c - formats and parses learned rules. */
-#define _GNU_SOURCE /* gmtime_r and timegm under -std=c17 */
+#define _GNU_SOURCE /* gmtime_r and timegm */
 #include "spiralk/learned_line.h"
 
 #include <inttypes.h>

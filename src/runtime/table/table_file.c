@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* table_file.c - tables in files, and the one that is installed in the state folder. */
-#define _GNU_SOURCE /* unlink under -std=c17 */
+#define _GNU_SOURCE /* unlink */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>

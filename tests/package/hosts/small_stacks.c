@@ -3,7 +3,7 @@
  * small_stacks.c - a host whose threads have stacks of 64 KB, those that it starts for the library as well as the one that calls it. Rows
  * are of many lengths, since the library has ways of its own for most. It also makes the calls in program/.
  */
-#define _GNU_SOURCE /* pthread_attr_setstacksize under -std=c17 */
+#define _GNU_SOURCE /* pthread_attr_setstacksize */
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_index_faults.c - an index can save again after disk errors, and after a fork during a save. It replaces system calls. */
-#define _GNU_SOURCE /* ftruncate and truncate under -std=c17 */
+#define _GNU_SOURCE /* ftruncate and truncate */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>

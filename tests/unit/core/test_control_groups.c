@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_control_groups.c - limits of control groups, in folders that look like those of Linux. */
-#define _GNU_SOURCE /* nftw under -std=c17 */
+#define _GNU_SOURCE /* nftw */
 #include <ftw.h>
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_leftovers.c - temporary files of killed writers go with the next one in their folder; what is in use, or another's, stays. */
-#define _GNU_SOURCE /* symlink and fork under -std=c17 */
+#define _GNU_SOURCE /* symlink and fork */
 #include <fcntl.h>
 #include <pthread.h>
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_tasks.c - of several items that fail, the first is reported, whichever ends first. */
-#define _GNU_SOURCE /* clock.h under -std=c17 */
+#define _GNU_SOURCE /* clock.h */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdatomic.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_forks.c - children of fork that use, destroy and leave what a parent had open, while its other threads were using it. */
-#define _GNU_SOURCE /* fork and alarm under -std=c17 */
+#define _GNU_SOURCE /* fork and alarm */
 #include <pthread.h>
 #include <sched.h>
 #include <setjmp.h>
@@ -32,33 +32,13 @@ enum { FORKS = 20, CALLERS = 2, THREADS = 4, ROWS = 64, COLS = 3000, K = 5, BLOC
 
 static _Atomic int64_t live_bytes, live_threads, started_threads;
 
-#if defined(__SANITIZE_ADDRESS__)
-/* Unlike glibc, GCC 12's address sanitizer leaves its allocator's locks to a child as other threads held them: none may hold one at a
-   fork. */
-static pthread_mutex_t allocating = PTHREAD_MUTEX_INITIALIZER;
-static void hold_allocator(void) { pthread_mutex_lock(&allocating); }
-static void release_allocator(void) { pthread_mutex_unlock(&allocating); }
-#else
-static void hold_allocator(void) {}
-static void release_allocator(void) {}
-#endif
-
-static pid_t fork_here(void) {
-    hold_allocator();
-    const pid_t child = fork();
-    release_allocator();
-    return child;
-}
-
 static void *count_reallocate(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
     (void)user;
     void *result = NULL;
-    hold_allocator();
     if (new_size == 0)
         free(pointer);
     else
         result = realloc(pointer, (size_t)new_size);
-    release_allocator();
     if (new_size != 0 && result == NULL) return NULL;
     atomic_fetch_add(&live_bytes, (int64_t)new_size - (int64_t)old_size);
     return result;
@@ -68,24 +48,12 @@ struct record {
     pthread_t thread;
     void (*main)(void *);
     void *argument;
-    atomic_int has_started;
 };
 
 static void *record_main(void *argument) {
-    struct record *record = argument;
-    atomic_store(&record->has_started, 1);
+    const struct record *record = argument;
     record->main(record->argument);
     return NULL;
-}
-
-/* Returns once the thread runs. A starting thread allocates inside AddressSanitizer, so it must not overlap a fork either. */
-static int start_and_wait(struct record *record, void (*main)(void *), void *argument) {
-    *record = (struct record){.main = main, .argument = argument};
-    hold_allocator();
-    const int error = pthread_create(&record->thread, NULL, record_main, record);
-    ST_WAIT_UNTIL(error != 0 || atomic_load(&record->has_started), sched_yield());
-    release_allocator();
-    return error;
 }
 
 static int32_t count_start(void *user, void **thread, void (*main)(void *), void *argument) {
@@ -94,7 +62,8 @@ static int32_t count_start(void *user, void **thread, void (*main)(void *), void
     struct record *record = &records[atomic_fetch_add(&started_threads, 1)];
     *thread = record;
     atomic_fetch_add(&live_threads, 1);
-    return start_and_wait(record, main, argument);
+    *record = (struct record){.main = main, .argument = argument};
+    return pthread_create(&record->thread, NULL, record_main, record);
 }
 
 static void count_join(void *user, void *thread) {
@@ -161,7 +130,7 @@ static int only_exit(st_context *context) {
 static int fork_again(st_context *context) {
     int status = 1;
     if (call(context) != 0) return 1;
-    const pid_t child = fork_here();
+    const pid_t child = fork();
     if (child == 0) {
         alarm(SECONDS);
         exit(call(context));
@@ -173,7 +142,7 @@ static int fork_again(st_context *context) {
 static void in_a_child(int (*run)(st_context *context)) {
     int status = 1;
     fflush(NULL);
-    const pid_t child = fork_here();
+    const pid_t child = fork();
     assert_true(child >= 0);
     if (child == 0) {
         alarm(SECONDS);
@@ -293,7 +262,7 @@ static void test_a_lock_that_the_parent_holds(void **state) {
 static void test_the_count(void **state) {
     (void)state;
     const uint32_t before = st_forks();
-    const pid_t child = fork_here();
+    const pid_t child = fork();
     if (child == 0) _exit(st_forks() == before + 1 ? 0 : 1);
     int status = 1;
     assert_int_equal(waitpid(child, &status, 0), child);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_learner.c - trials on calls whose times the test makes up: what wins is run, and other trials take little time. */
-#define _GNU_SOURCE /* setenv and usleep under -std=c17 */
+#define _GNU_SOURCE /* setenv and usleep */
 #include "deadline.h"
 #include "online/learner.h"
 

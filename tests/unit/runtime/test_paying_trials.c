@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_paying_trials.c - trials that are expected to save time do not wait, and a wrong expectation costs little. All times are made up. */
-#define _GNU_SOURCE /* setenv and usleep under -std=c17 */
+#define _GNU_SOURCE /* setenv and usleep */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

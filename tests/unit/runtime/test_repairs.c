@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_repairs.c - Self-Rewrite repairs bad rules for calls of many shapes, keeps the repairs, and names the cause. Times are made up. */
-#define _GNU_SOURCE /* setenv and usleep under -std=c17 */
+#define _GNU_SOURCE /* setenv and usleep */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_retreat.c - Self-Rewrite checks its winners, withdraws rules that turn slow, and explains both. All timings are simulated. */
-#define _GNU_SOURCE /* setenv and usleep under -std=c17 */
+#define _GNU_SOURCE /* setenv and usleep */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

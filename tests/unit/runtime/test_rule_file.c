@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_rule_file.c - learned rules come and go in heur.kdsl; a person's lines stay; killed writers leave a whole file. */
-#define _GNU_SOURCE /* fork, kill and setenv under -std=c17 */
+#define _GNU_SOURCE /* fork, kill and setenv */
 #include "online/rule_file.h"
 
 #include <setjmp.h>

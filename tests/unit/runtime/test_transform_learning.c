@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_transform_learning.c - trials of transforms on real runs: what the calls give stays the same, bit for bit. */
-#define _GNU_SOURCE /* setenv under -std=c17 */
+#define _GNU_SOURCE /* setenv */
 #include "engine/fft_online_tuning.h"
 
 #include <setjmp.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* test_unison.c - what machines tell each other through a real redis-server; and servers that answer as none should. */
-#define _GNU_SOURCE /* clock.h; usleep under -std=c17 */
+#define _GNU_SOURCE /* clock.h; usleep */
 #include "deadline.h"
 #include "online/redis_sync.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* signals.c - see signals.h. */
-#define _GNU_SOURCE /* clock_gettime under -std=c17 */
+#define _GNU_SOURCE /* clock_gettime */
 #include "common/signals.h"
 
 #include <time.h>

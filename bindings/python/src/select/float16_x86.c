@@ -22,13 +22,6 @@ WITH_F16C static inline __m128 steps_of(__m256d weights) {
     return _mm256_cvtpd_ps(_mm256_or_pd((size + shift) - shift, _mm256_and_pd(is_upper, _mm256_set1_pd(-0.0))));
 }
 
-/* Without AVX2, GCC 12 compiles _mm256_blendv_ps lane by lane. */
-WITH_F16C static inline __m256 nearer(__m256 a, __m256 b, __m256 steps) {
-    const __m256 signs = _mm256_or_ps(_mm256_and_ps(steps, _mm256_set1_ps(-0.0F)), _mm256_set1_ps(1));
-    const __m256 is_upper = _mm256_cmp_ps(signs, _mm256_setzero_ps(), _CMP_LT_OQ);
-    return _mm256_or_ps(_mm256_andnot_ps(is_upper, a), _mm256_and_ps(is_upper, b));
-}
-
 WITH_F16C static size_t combine(int is_mean, st_py_neighbors of, int *is_special) {
     const __m128 first_step = steps_of(_mm256_set1_pd(of.weights[0]));
     __m256 steps = _mm256_set_m128(first_step, first_step), special = _mm256_setzero_ps();
@@ -38,7 +31,7 @@ WITH_F16C static size_t combine(int is_mean, st_py_neighbors of, int *is_special
         if (of.weight_stride != 0)
             steps =
                 _mm256_set_m128(steps_of(_mm256_loadu_pd(of.weights + LANES * i + 4)), steps_of(_mm256_loadu_pd(of.weights + LANES * i)));
-        const __m256 result = is_mean ? rounded(a + b) * 0.5F : nearer(a, b, steps) + rounded(rounded(b - a) * steps);
+        const __m256 result = is_mean ? rounded(a + b) * 0.5F : _mm256_blendv_ps(a, b, steps) + rounded(rounded(b - a) * steps);
         special = _mm256_or_ps(special, _mm256_and_ps(_mm256_cmp_ps(a, a, _CMP_ORD_Q), _mm256_cmp_ps(a, result * 0, _CMP_UNORD_Q)));
         _mm_storeu_si128((__m128i_u *)of.results + i, _mm256_cvtps_ph(result, _MM_FROUND_TO_NEAREST_INT));
     }

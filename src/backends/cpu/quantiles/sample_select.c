@@ -598,7 +598,6 @@ static int search_tallies(st_sampler *sampler, double q, const st_range_tally ta
     /* The answer may be a frequent key at an end of the range. */
     for (int end = LOW_END; end <= HIGH_END; end++) {
         const st_range_counts counts = counts_of(&tallies[end]);
-        /* This test must come before that of the next rank. After it, GCC 11 and 12 at -O3 wrongly take it to be false. */
         if (!contains(&counts, wanted.rank)) continue;
         *found = (found_keys){tallies[end].range.low, tallies[end].range.low, contains(&counts, wanted.rank + 1)};
         return 1;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* simt_device.c - device initialization, loss, shutdown and synchronization. */
-#define _GNU_SOURCE /* nanosleep and clock.h under -std=c17 */
+#define _GNU_SOURCE /* nanosleep and clock.h */
 #include "simt/native/simt_device.h"
 
 #include <math.h>

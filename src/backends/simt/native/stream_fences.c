@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* stream_fences.c - fences in callers' streams. The handle of each is an event of its own. */
-#define _GNU_SOURCE /* clock.h under -std=c17 */
+#define _GNU_SOURCE /* clock.h */
 #include <sched.h>
 
 #include "base/clock.h"

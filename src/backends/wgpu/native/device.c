@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* device.c - opening, losing and closing a device, and what wgpu-native says of the calls in between. */
-#define _GNU_SOURCE /* nanosleep and clock.h under -std=c17 */
+#define _GNU_SOURCE /* nanosleep and clock.h */
 #include "wgpu/native/device.h"
 
 #include <sched.h>
