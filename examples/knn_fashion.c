@@ -131,7 +131,7 @@ static int draw_neighbours(const char *path, const idx_set *train, const idx_set
     static unsigned char canvas[CLASSES * CELL * WIDTH * 4];
     char why[PNG_FILE_WHY];
     memset(canvas, 255, sizeof canvas);
-    for (int class = 0; class < CLASSES; class ++) {
+    for (int class = 0; class < CLASSES; class++) {
         size_t t = 0;
         while (t < test->count && test->labels[t] != class) t++;
         if (t == test->count) continue;

@@ -36,8 +36,7 @@ int run_on_device(const struct CMUnitTest *tests, size_t count);
 int free_twins(void **state);
 int shrink_bindings(void **state);
 #define DEVICE_TEST(test) cmocka_unit_test_teardown(test, free_twins)
-#define SMALL_BINDINGS(test)                                                                                                               \
-    { #test "_in_small_bindings", test, shrink_bindings, free_twins, NULL }
+#define SMALL_BINDINGS(test) {#test "_in_small_bindings", test, shrink_bindings, free_twins, NULL}
 
 #define SHAPE(...) (int32_t)(sizeof((int64_t[]){__VA_ARGS__}) / sizeof(int64_t)), ((const int64_t[]){__VA_ARGS__})
 #define OK(call) expect_ok(call, #call, __FILE__, __LINE__)

@@ -41,7 +41,7 @@ static void test_recipes(void **state) {
 
 #define RECIPES(check, count)                                                                                                              \
     {                                                                                                                                      \
-#check, test_recipes, NULL, NULL, &(recipes) { check, count }                                                                      \
+        #check, test_recipes, NULL, NULL, &(recipes) { check, count }                                                                      \
     }
 
 int main(void) {

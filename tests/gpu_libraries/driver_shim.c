@@ -48,9 +48,9 @@ int cuGetExportTable(void) { return ST_CUDA_INVALID_VALUE; }
 
 int cuDeviceGetAttribute(int *value, int attribute, int device) {
     /* By CUdevice_attribute: the limits of blocks, grids and multiprocessors, clocks, unified addressing, and virtual memory for JAX. */
-    static const int values[] = {
-        [2] = 1024,     [3] = 1024, [4] = 64,    [5] = INT32_MAX, [6] = 65535,   [7] = 65535,  [12] = 65536, [13] = 1000000,
-        [36] = 1000000, [37] = 128, [39] = 2048, [41] = 1,        [81] = 233472, [82] = 65536, [102] = 1,    [106] = 32};
+    static const int values[] = {[2] = 1024,    [3] = 1024,     [4] = 64,       [5] = INT32_MAX, [6] = 65535, [7] = 65535,
+                                 [12] = 65536,  [13] = 1000000, [36] = 1000000, [37] = 128,      [39] = 2048, [41] = 1,
+                                 [81] = 233472, [82] = 65536,   [102] = 1,      [106] = 32};
     if (CALL(cuDeviceGetAttribute, value, attribute, device) != 0)
         *value = (size_t)attribute < sizeof values / sizeof *values ? values[attribute] : 0;
     return 0;
@@ -106,10 +106,10 @@ int cuMemGetAddressRange_v2(void **start, size_t *bytes, void *pointer) {
 /* JAX maps virtual memory. Here the reservation already is the memory. */
 int cuMemAddressReserve(void **memory, size_t bytes) { return CALL(cuMemAlloc_v2, memory, bytes); }
 int cuMemAddressFree(void *memory) { return CALL(cuMemFree_v2, memory); }
-SUCCEEDS(cuMemCreate, (uint64_t * handle), static _Atomic uint64_t last; *handle = ++last)
-SUCCEEDS(cuMemGetAllocationGranularity, (size_t * bytes), *bytes = 256)
-SUCCEEDS(cuDeviceTotalMem_v2, (size_t * bytes), *bytes = MEMORY_BYTES)
-SUCCEEDS(cuMemGetInfo_v2, (size_t * available, size_t *total), *available = *total = MEMORY_BYTES)
+SUCCEEDS(cuMemCreate, (uint64_t *handle), static _Atomic uint64_t last; *handle = ++last)
+SUCCEEDS(cuMemGetAllocationGranularity, (size_t *bytes), *bytes = 256)
+SUCCEEDS(cuDeviceTotalMem_v2, (size_t *bytes), *bytes = MEMORY_BYTES)
+SUCCEEDS(cuMemGetInfo_v2, (size_t *available, size_t *total), *available = *total = MEMORY_BYTES)
 
 /* ---- streams -------------------------------------------------------------------------------------------------------- */
 

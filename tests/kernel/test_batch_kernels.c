@@ -277,8 +277,7 @@ static int tear_down(void **state) {
     return 0;
 }
 
-#define WITH_ISA(test, isa)                                                                                                                \
-    { #test ", " #isa, test, NULL, NULL, (void *)(intptr_t)(isa) }
+#define WITH_ISA(test, isa) {#test ", " #isa, test, NULL, NULL, (void *)(intptr_t)(isa)}
 #define WITH_EACH_ISA(test) WITH_ISA(test, ST_ISA_SIMD128), WITH_ISA(test, ST_ISA_AVX2), WITH_ISA(test, ST_ISA_AVX512)
 
 int main(void) {

@@ -211,8 +211,7 @@ static int close_all(void **state) {
     return 0;
 }
 
-#define FOR_ISA(test, isa)                                                                                                                 \
-    { #test " " #isa, test, NULL, NULL, (void *)(intptr_t)(isa) }
+#define FOR_ISA(test, isa) {#test " " #isa, test, NULL, NULL, (void *)(intptr_t)(isa)}
 #define FOR_ALL(test)                                                                                                                      \
     FOR_ISA(test, ST_ISA_PORTABLE), FOR_ISA(test, ST_ISA_SIMD128), FOR_ISA(test, ST_ISA_AVX2), FOR_ISA(test, ST_ISA_AVX512)
 

@@ -194,7 +194,9 @@ template <class... A> SIMT_HOOK inline void simt_call(void (*kernel)(A...), void
 }
 
 template <class F> struct simt_arguments;
-template <class... A> struct simt_arguments<void(A...)> { static constexpr unsigned bytes[] = {sizeof...(A), sizeof(A)...}; };
+template <class... A> struct simt_arguments<void(A...)> {
+    static constexpr unsigned bytes[] = {sizeof...(A), sizeof(A)...};
+};
 
 extern "C" {
 extern SIMT_HOOK char __start_simt_shared[] __attribute__((weak)), __stop_simt_shared[] __attribute__((weak));

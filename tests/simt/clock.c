@@ -33,9 +33,7 @@ void count_kernel(const char *name, double ns) {
     is_warm = true;
 }
 
-struct progress progress_so_far(void) {
-    return progress;
-}
+struct progress progress_so_far(void) { return progress; }
 
 double elapsed_ns(struct progress interval) {
     const char *const clock = getenv("ST_SIMT_CLOCK");

@@ -27,7 +27,7 @@ static int kept(int error) {
 SAME(hipInit, cuInit, (unsigned flags), (flags))
 SAME(hipGetDeviceCount, cuDeviceGetCount, (int *count), (count))
 SAME(hipDeviceGet, cuDeviceGet, (int *device, int ordinal), (device, ordinal))
-SAME(hipMalloc, cuMemAlloc_v2, (uint64_t * address, size_t bytes), (address, bytes))
+SAME(hipMalloc, cuMemAlloc_v2, (uint64_t *address, size_t bytes), (address, bytes))
 SAME(hipHostFree, cuMemFreeHost, (void *memory), (memory))
 SAME(hipMemcpyHtoDAsync, cuMemcpyHtoDAsync_v2, (uint64_t to, const void *from, size_t bytes, void *stream), (to, from, bytes, stream))
 SAME(hipMemcpyDtoHAsync, cuMemcpyDtoHAsync_v2, (void *to, uint64_t from, size_t bytes, void *stream), (to, from, bytes, stream))

@@ -62,7 +62,9 @@ struct trace {
     bool atomic;
 };
 
-static struct { struct trace write, read; } words[SIMT_HIP_SHARED_BYTES / WORD];
+static struct {
+    struct trace write, read;
+} words[SIMT_HIP_SHARED_BYTES / WORD];
 
 static uint64_t clock_now = 1, begun, seen_by_block, seen_by_warp[SIMT_MOST_THREADS];
 static const simt_kernel *running;

@@ -33,7 +33,7 @@ static void enter(void) {
 /* The emulator has no counters. */
 static uint64_t *counter_of(const char *name) {
     static uint64_t unread;
-    uint64_t *(*const of)(const char *) = (uint64_t * (*)(const char *))(void (*)(void))find("counting_counter");
+    uint64_t *(*const of)(const char *) = (uint64_t *(*)(const char *))(void (*)(void))find("counting_counter");
     return of == NULL ? &unread : of(name);
 }
 
@@ -172,7 +172,7 @@ int cudaFree(void *memory) { return memory == NULL ? 0 : DRIVER(cuMemFree_v2, me
 
 FORWARDED(cudaHostAlloc, (void **memory, size_t bytes), cuMemAllocHost_v2, memory, bytes)
 FORWARDED(cudaFreeHost, (void *memory), cuMemFreeHost, memory)
-SUCCEEDS(cudaMemGetInfo, (size_t * available, size_t *total), *available = *total = memory_bytes)
+SUCCEEDS(cudaMemGetInfo, (size_t *available, size_t *total), *available = *total = memory_bytes)
 SUCCEEDS(cudaPointerGetAttributes, (int *memory_type), *memory_type = 0) /* unregistered: PyTorch only asks whether it is pinned */
 
 /* ---- streams, events and graphs ------------------------------------------------------------------------------------- */

@@ -56,5 +56,5 @@ procedure vk_icdGetInstanceProcAddr(void *instance, const char *name) {
 }
 
 int32_t vk_icdNegotiateLoaderICDInterfaceVersion(uint32_t *version) {
-    return ((int32_t(*)(uint32_t *))lavapipe("vk_icdNegotiateLoaderICDInterfaceVersion"))(version);
+    return ((int32_t (*)(uint32_t *))lavapipe("vk_icdNegotiateLoaderICDInterfaceVersion"))(version);
 }

@@ -195,8 +195,7 @@ static SEXP rolling(SEXP description, SEXP window, SEXP statistic, SEXP method, 
     return result;
 }
 
-#define ENTRY(name, arguments)                                                                                                             \
-    { #name, (DL_FUNC)(void (*)(void))(name), arguments }
+#define ENTRY(name, arguments) {#name, (DL_FUNC)(void (*)(void))(name), arguments}
 
 attribute_visible void R_init_spiraltorch(DllInfo *library) {
     static const R_CallMethodDef entries[] = {ENTRY(quantiles, 5),    ENTRY(median, 2),      ENTRY(robust, 4),        ENTRY(ranks, 3),

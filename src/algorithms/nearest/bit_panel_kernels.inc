@@ -15,10 +15,8 @@ enum {
 
 #define ONES(n) ((n) % 2 + (n) / 2 % 2 + (n) / 4 % 2 + (n) / 8)
 #define FOUR_DISTANCES(a, b) ONES((a) ^ (b)), ONES((a) ^ ((b) + 1)), ONES((a) ^ ((b) + 2)), ONES((a) ^ ((b) + 3))
-#define TABLE(nibble)                                                                                                                      \
-    { FOUR_DISTANCES(nibble, 0), FOUR_DISTANCES(nibble, 4), FOUR_DISTANCES(nibble, 8), FOUR_DISTANCES(nibble, 12) }
-#define BYTE_1(byte)                                                                                                                       \
-    { TABLE((byte) % 16), TABLE((byte) / 16) }
+#define TABLE(nibble) {FOUR_DISTANCES(nibble, 0), FOUR_DISTANCES(nibble, 4), FOUR_DISTANCES(nibble, 8), FOUR_DISTANCES(nibble, 12)}
+#define BYTE_1(byte) {TABLE((byte) % 16), TABLE((byte) / 16)}
 #define BYTES_4(first) BYTE_1(first), BYTE_1((first) + 1), BYTE_1((first) + 2), BYTE_1((first) + 3)
 #define BYTES_16(first) BYTES_4(first), BYTES_4((first) + 4), BYTES_4((first) + 8), BYTES_4((first) + 12)
 #define BYTES_64(first) BYTES_16(first), BYTES_16((first) + 16), BYTES_16((first) + 32), BYTES_16((first) + 48)

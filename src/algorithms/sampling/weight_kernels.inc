@@ -121,7 +121,7 @@ static const float rounding_constant = 0x1.8p23F + 127;
 #define SPLIT(x, n, f)                                                                                                                     \
     (f) = MOST((singles){0} - 126, x); /* NaN stays */                                                                                     \
     (n) = (f) + rounding_constant;                                                                                                         \
-    (f) -= (n)-rounding_constant
+    (f) -= (n) - rounding_constant
 #define SERIES 0x1.000002p0F, 0x1.62e428p-1F, 0x1.ebf91p-3F, 0x1.c6b6d2p-5F, 0x1.3d0e24p-7F, 0x1.5c12bep-10F
 #define RAISE(p, n) ((p) * (singles)((single_words)(n) << 23))
 #endif

@@ -9,6 +9,6 @@
 #define MAX_DOUBLE(a, b) _mm256_max_pd(a, b)
 #define MULTIPLY_ADD(a, b, c) _mm256_fmadd_ps(a, b, c)
 #define WITHIN(v, least, below)                                                                                                            \
-    (uint32_t) _mm256_movemask_ps(                                                                                                         \
+    (uint32_t)_mm256_movemask_ps(                                                                                                          \
         _mm256_and_ps(_mm256_cmp_ps(v, _mm256_set1_ps(least), _CMP_GE_OQ), _mm256_cmp_ps(v, _mm256_set1_ps(below), _CMP_LT_OQ)))
 #include "sampling/weight_kernels.inc"

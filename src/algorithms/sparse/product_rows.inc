@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* product_rows.inc - sums rows of a sparse product, and collects their candidates. It follows product_candidates.inc, with its macros. */
-#define ABSENT ((REAL)-0.0)
+#define ABSENT ((REAL) - 0.0)
 
 typedef REAL NAME(reals) __attribute__((vector_size(VECTOR_BYTES), may_alias));
 

@@ -78,7 +78,7 @@ enum {
     FUNCTION(int, context_release, cuDevicePrimaryCtxRelease_v2, , (int device))                                                           \
     FUNCTION(int, context_push, cuCtxPushCurrent_v2, , (void *context))                                                                    \
     FUNCTION(int, context_pop, cuCtxPopCurrent_v2, , (void **context))                                                                     \
-    FUNCTION(int, memory_make, cuMemAlloc_v2, hipMalloc, (uint64_t * address, size_t bytes))                                               \
+    FUNCTION(int, memory_make, cuMemAlloc_v2, hipMalloc, (uint64_t *address, size_t bytes))                                                \
     FUNCTION(int, memory_free, cuMemFree_v2, hipFree, (uint64_t address))                                                                  \
     FUNCTION(int, host_make, cuMemAllocHost_v2, , (void **memory, size_t bytes))                                                           \
     FUNCTION(int, host_free, cuMemFreeHost, hipHostFree, (void *memory))                                                                   \
@@ -123,7 +123,7 @@ enum {
     FUNCTION(int, device_choose, , hipSetDevice, (int device))                                                                             \
     FUNCTION(int, device_name, , hipDeviceGetName, (char *name, int bytes, int device))                                                    \
     FUNCTION(int, device_facts, , hipGetDeviceProperties, (void *facts, int device)) /* fills a hipDeviceProp_t */                         \
-    FUNCTION(int, address_range, , hipMemGetAddressRange, (uint64_t * start, size_t * bytes, uint64_t address))                            \
+    FUNCTION(int, address_range, , hipMemGetAddressRange, (uint64_t *start, size_t *bytes, uint64_t address))                              \
     FUNCTION(int, host_make, , hipHostMalloc, (void **memory, size_t bytes, unsigned flags))
 /* A buffer size that is enough for the hipDeviceProp_t of any HIP version. */
 enum { ST_HIP_FACTS_BYTES = 8192 };

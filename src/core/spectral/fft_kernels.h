@@ -115,10 +115,8 @@ typedef struct st_transform_kernels {
 
 /* An initializer for the kernels that fft_kernels.inc defined with the suffix `ending`. */
 #define ST_PASS_KERNELS(lanes, ending, short_lines)                                                                                        \
-    {                                                                                                                                      \
-        lanes, across_##ending, along_##ending, turn_##ending, transpose_##ending, copy_row_##ending, multiply_##ending, unfold_##ending,  \
-            fold_##ending, from_reals_##ending, to_reals_##ending, are_finite_##ending, short_lines                                        \
-    }
+    {lanes,           across_##ending, along_##ending,      turn_##ending,     transpose_##ending,  copy_row_##ending, multiply_##ending,  \
+     unfold_##ending, fold_##ending,   from_reals_##ending, to_reals_##ending, are_finite_##ending, short_lines}
 
 extern const st_transform_kernels st_transform_portable, st_transform_avx2, st_transform_avx512;
 

@@ -258,9 +258,7 @@ INLINE void NAME(along_of)(const st_pass *pass, const size_t radix, const REAL *
 #define GREATER_RADICES(RUN)                                                                                                               \
     case 7: RUN(pass, 7, from, to); break;                                                                                                 \
     case 11: RUN(pass, 11, from, to); break;                                                                                               \
-    case 13:                                                                                                                               \
-        RUN(pass, 13, from, to);                                                                                                           \
-        break;
+    case 13: RUN(pass, 13, from, to); break;
 #endif
 #define EACH_RADIX(RUN)                                                                                                                    \
     switch (pass->radix) {                                                                                                                 \

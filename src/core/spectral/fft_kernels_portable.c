@@ -25,7 +25,7 @@ typedef double two_doubles __attribute__((vector_size(16)));
 #define REVERSE(v) ((four_floats){(v)[2], (v)[3], (v)[0], (v)[1]})
 #define MULTIPLY_ADD MULTIPLY_ADD_F32
 #define SIGNS ((four_floats){-1, 1, -1, 1})
-#define ALTERNATE(a, b, c) ((a) * (b) + (c)*SIGNS)
+#define ALTERNATE(a, b, c) ((a) * (b) + (c) * SIGNS)
 #define FIRST_PAIRS(re, im) ((four_floats){(re)[0], (im)[0], (re)[1], (im)[1]})
 #define LAST_PAIRS(re, im) ((four_floats){(re)[2], (im)[2], (re)[3], (im)[3]})
 #define REAL_PARTS(first, last) ((four_floats){(first)[0], (first)[2], (last)[0], (last)[2]})
@@ -57,7 +57,7 @@ typedef float four_floats_anywhere __attribute__((vector_size(16), aligned(4), m
 #define REVERSE(v) (v)
 #define MULTIPLY_ADD MULTIPLY_ADD_F64
 #define SIGNS ((two_doubles){-1, 1})
-#define ALTERNATE(a, b, c) ((a) * (b) + (c)*SIGNS)
+#define ALTERNATE(a, b, c) ((a) * (b) + (c) * SIGNS)
 #define FIRST_PAIRS(re, im) ((two_doubles){(re)[0], (im)[0]})
 #define LAST_PAIRS(re, im) ((two_doubles){(re)[1], (im)[1]})
 #define REAL_PARTS(first, last) ((two_doubles){(first)[0], (last)[0]})

@@ -11,7 +11,7 @@
 #if defined(__clang__)
 #define SHUFFLE_LANES __builtin_shufflevector
 #else
-#define INDEX_TYPE(a) __typeof__(_Generic((a)[0], double : 0LL, float : 0))
+#define INDEX_TYPE(a) __typeof__(_Generic((a)[0], double: 0LL, float: 0))
 #define SHUFFLE_LANES(a, b, ...) __builtin_shuffle(a, b, (INDEX_TYPE(a) __attribute__((vector_size(sizeof(a))))){__VA_ARGS__})
 #endif
 

@@ -229,7 +229,7 @@ struct sigaction {
 
 #define sigemptyset(set) (void)(*(set) = 0)
 #define sigaddset(set, number) (void)(*(set) |= 1u << (number))
-#define sigismember(set, number) (*(set) >> (number)&1)
+#define sigismember(set, number) (*(set) >> (number) & 1)
 #define sigaction(number, action, before) st_windows_sigaction(number, action, before)
 #define pthread_sigmask(how, set, before) st_windows_block((how) == SIG_BLOCK)
 #define sigwait(set, number) st_windows_wait_for_signal(number)

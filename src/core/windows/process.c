@@ -54,7 +54,7 @@ static char *keep(char *text) {
     static struct kept {
         struct kept *next;
         char *text;
-    } * all;
+    } *all;
     AcquireSRWLockExclusive(&lock);
     struct kept *found = all;
     while (found != NULL && strcmp(found->text, text) != 0) found = found->next;

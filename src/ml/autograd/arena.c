@@ -68,7 +68,7 @@ static void pull(st_block *block) {
 }
 
 static st_block *smallest_that_fits(const st_arena_tier *tier, size_t size) {
-    for (int class = class_of(size); class < ST_BLOCK_CLASSES; class ++) {
+    for (int class = class_of(size); class < ST_BLOCK_CLASSES; class++) {
         st_block *best = NULL;
         int left = MOST_CANDIDATES;
         for (st_block *block = tier->free[class]; block != NULL && left-- > 0; block = block->next_free) {
@@ -162,7 +162,7 @@ static void note_miss(st_arena *arena, size_t size) {
 /* Returns the resident bytes of the gaps between medium blocks. With `discards`, they are not resident afterward. */
 static size_t visit_gaps(st_arena *arena, int discards) {
     size_t resident = 0;
-    for (int class = class_of(MAX_SMALL_BLOCK); class < ST_BLOCK_CLASSES; class ++)
+    for (int class = class_of(MAX_SMALL_BLOCK); class < ST_BLOCK_CLASSES; class++)
         for (st_block *block = arena->tiers[MEDIUM].free[class]; block != NULL; block = block->next_free) {
             if (block->resident == 0 || whole_chunk(block) != NULL) continue;
             resident += block->resident;

@@ -52,7 +52,7 @@ static void cache_on_host(st_value *y, st_value *const *x) {
     const st_tensor *cache = &x[CACHE]->tensor;
     const size_t tokens = y->tensor.rows, features = y->tensor.cols, width = cache->cols, capacity = (size_t)cache->shape[2];
     const int64_t length = *(const int64_t *)x[LENGTH]->tensor.elements;
-    const size_t first = (length < (int64_t)tokens ? tokens : length > (int64_t)capacity ? capacity : (size_t)length) - tokens;
+    const size_t first = (length<(int64_t)tokens ? tokens : length>(int64_t) capacity ? capacity : (size_t)length) - tokens;
     for (size_t token = 0; token < tokens; token++) {
         const float *rotation = x[ROTATION] != NULL ? (const float *)x[ROTATION]->tensor.elements + token * width : NULL;
         for (size_t at = token * features; at < (token + 1) * features; at += width)

@@ -20,8 +20,7 @@ static st_value *apply(const st_operation *operation, int32_t op, int32_t count,
 }
 
 /* Errors name these operations as their functions are named. */
-#define NAMED(NAME)                                                                                                                        \
-    { .name = (NAME), .back = st_map_back, .rule = st_map_rule, .is_placed = 1 }
+#define NAMED(NAME) {.name = (NAME), .back = st_map_back, .rule = st_map_rule, .is_placed = 1}
 static const st_operation scale_operation = NAMED("scale");
 static const st_operation operations[] = {
     [ST_MAP_EXP] = NAMED("exp"),         [ST_MAP_LOG] = NAMED("log"),

@@ -31,8 +31,7 @@ static term constant(term like, double number) {
 #define K(number) constant(g, number)
 #define FIXED g /* not reached */
 #define CASE(OP, OPERAND, DERIVATIVE)                                                                                                      \
-    case (OP)*ST_MAP_OPERANDS + (OPERAND):                                                                                                 \
-        return DERIVATIVE;
+    case (OP) * ST_MAP_OPERANDS + (OPERAND): return DERIVATIVE;
 #define CASES(NAME, N, CLASS, EXPRESSION, ...) EACH_DERIVATIVE_##N(CASE, ST_MAP_##NAME, __VA_ARGS__)
 
 static term derivative(int32_t op, int32_t input, const term terms[ST_KERNEL_OPERANDS]) {

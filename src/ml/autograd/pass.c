@@ -178,7 +178,7 @@ static void find_needed(st_pass *pass) {
         /* A pass that accumulates into all leaves needs every node, except that a recorded pass skips parameters. */
         if (st_pass_accumulates(pass)) {
             node->is_passed = value->has_history;
-            node->is_needed = (int8_t) !(pass->records && node->is_parameter);
+            node->is_needed = (int8_t)!(pass->records && node->is_parameter);
             node->is_direct = (int8_t)(!value->has_history && !pass->records && value->hooks == NULL && !value->is_staged);
             continue;
         }

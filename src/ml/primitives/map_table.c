@@ -27,8 +27,7 @@ ST_ELEMENTWISE_LIST(DEFINE)
 #define K(number) ST_READS_COMPUTED
 #define FIXED ST_READS_FIXED
 #define CASE(OP, OPERAND, DERIVATIVE)                                                                                                      \
-    case (OP)*ST_MAP_OPERANDS + (OPERAND):                                                                                                 \
-        return DERIVATIVE;
+    case (OP) * ST_MAP_OPERANDS + (OPERAND): return DERIVATIVE;
 #define CASES(NAME, N, CLASS, EXPRESSION, ...) EACH_DERIVATIVE_##N(CASE, ST_MAP_##NAME, __VA_ARGS__)
 
 uint32_t st_map_reads(int32_t op, int32_t operand) {

@@ -9,7 +9,9 @@
 #ifdef ST_SMALL
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 #define NEVER                                                                                                                              \
-    { __builtin_trap(); }                                                                                                                  \
+    {                                                                                                                                      \
+        __builtin_trap();                                                                                                                  \
+    }                                                                                                                                      \
     _Static_assert(1, "takes the semicolon")
 #define REQUEST const st_rank_request *request
 #define CAPS const st_device_caps *caps

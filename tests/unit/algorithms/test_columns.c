@@ -54,7 +54,7 @@ static void draw_nulls(column *x, null_pattern pattern) {
     const size_t place = below(x->rows), length = 1 + below(x->rows);
     for (size_t i = 0; i < x->rows; i++) {
         const size_t chance = below(10000);
-        const int flags[] = {0, i == place, chance < 300, chance < 7000, i - place<length, i % 64 == 63, chance> 2, 1};
+        const int flags[] = {0, i == place, chance < 300, chance < 7000, i - place < length, i % 64 == 63, chance > 2, 1};
         x->is_null[i] = (uint8_t)flags[pattern];
     }
 }

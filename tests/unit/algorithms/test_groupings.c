@@ -62,7 +62,7 @@ static void check_column(st_context *context, st_grouping *grouping, const int32
     request.method = below(2) == 0 ? ST_QUANTILE_LOWER : ST_QUANTILE_LINEAR;
     request.nan = below(3);
     for (size_t i = 0; i < sizeof storage; i++) ((uint8_t *)storage)[i] = (uint8_t)below(256);
-    for (size_t i = 0; i < sizeof validity; i++) validity[i] = (uint8_t) ~(1 << below(24));
+    for (size_t i = 0; i < sizeof validity; i++) validity[i] = (uint8_t)~(1 << below(24));
     const int64_t cut = below(ROWS), stride = 1 + below(2), size = st_dtype_size(request.dtype);
     const st_chunk chunks[] = {{storage, cut, stride, NULL, 0},
                                {(char *)storage + cut * stride * size, ROWS - cut, stride, below(2) == 0 ? NULL : validity, cut}};

@@ -89,7 +89,7 @@ static problem open_problem(search_case c) {
     problem p = {.of = c, .queries = random_matrix(&c, c.queries), .rows = random_matrix(&c, c.rows)};
     for (int64_t col = 0; col < c.bytes; col++) {
         *byte_at(&p.queries, c.queries - 1, col) = 0;
-        for (int64_t i = 0; i < c.queries && i < c.rows; i++) *byte_at(&p.rows, i, col) = (uint8_t) ~*byte_at(&p.queries, i, col);
+        for (int64_t i = 0; i < c.queries && i < c.rows; i++) *byte_at(&p.rows, i, col) = (uint8_t)~*byte_at(&p.queries, i, col);
     }
 
     int64_t listed = 0;

@@ -35,8 +35,7 @@ static const st_gpu_limits large_limits = {(uint64_t)2 << 30, 1024, 48 << 10, 65
 static st_gpu_program program;
 static char text[1 << 17], translated[1 << 17];
 
-#define NUMBER(name)                                                                                                                       \
-    { #name, "u32", offsetof(st_gpu_transform_numbers, name) }
+#define NUMBER(name) {#name, "u32", offsetof(st_gpu_transform_numbers, name)}
 
 static void test_numbers_are_their_twin(void **state) {
     (void)state;

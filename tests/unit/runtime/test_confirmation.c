@@ -331,10 +331,10 @@ static void probe_data_has_its_properties(void **state) {
             ties += data[i] == data[i - 1];
             nans += isnan(data[i]) != 0;
         }
-        static const int percent[ST_PROBE_KINDS][4] = {
-            [ST_PROBE_ASCENDING] = {100, 0, 0, 0},   [ST_PROBE_DESCENDING] = {0, 100, 0, 0}, [ST_PROBE_NORMAL] = {50, 50, 0, 0},
-            [ST_PROBE_FEW_VALUES] = {37, 37, 25, 0}, [ST_PROBE_SPARSE] = {1, 1, 98, 0},      [ST_PROBE_NAN] = {32, 32, 0, 20},
-            [ST_PROBE_CONSTANT] = {0, 0, 100, 0}};
+        static const int percent[ST_PROBE_KINDS][4] = {[ST_PROBE_ASCENDING] = {100, 0, 0, 0}, [ST_PROBE_DESCENDING] = {0, 100, 0, 0},
+                                                       [ST_PROBE_NORMAL] = {50, 50, 0, 0},    [ST_PROBE_FEW_VALUES] = {37, 37, 25, 0},
+                                                       [ST_PROBE_SPARSE] = {1, 1, 98, 0},     [ST_PROBE_NAN] = {32, 32, 0, 20},
+                                                       [ST_PROBE_CONSTANT] = {0, 0, 100, 0}};
         const int found[4] = {rises, falls, ties, nans};
         for (int i = 0; i < 4; i++) assert_true(fabs(100.0 * found[i] / COUNT - percent[kind][i]) < 0.9);
     }

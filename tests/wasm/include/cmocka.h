@@ -32,14 +32,10 @@ void st_test_same_text(const char *file, int line, const char *actual, const cha
 /* What the test has printed is the reason. */
 __attribute__((import_module("test"), import_name("skip"))) _Noreturn void skip(void);
 
-#define cmocka_unit_test_setup_teardown(test, setup, teardown)                                                                             \
-    { #test, test, setup, teardown, NULL }
-#define cmocka_unit_test_setup(test, setup)                                                                                                \
-    { #test, test, setup, NULL, NULL }
-#define cmocka_unit_test_teardown(test, teardown)                                                                                          \
-    { #test, test, NULL, teardown, NULL }
-#define cmocka_unit_test(test)                                                                                                             \
-    { #test, test, NULL, NULL, NULL }
+#define cmocka_unit_test_setup_teardown(test, setup, teardown) {#test, test, setup, teardown, NULL}
+#define cmocka_unit_test_setup(test, setup) {#test, test, setup, NULL, NULL}
+#define cmocka_unit_test_teardown(test, teardown) {#test, test, NULL, teardown, NULL}
+#define cmocka_unit_test(test) {#test, test, NULL, NULL, NULL}
 #define cmocka_run_group_tests(tests, setup, teardown) st_test_run_group(tests, sizeof(tests) / sizeof(tests)[0], setup, teardown)
 
 #define test_malloc(size) malloc(size)

@@ -23,8 +23,7 @@
 #define NAME(x) x##_f64
 #include "cpu/quantiles/quantile_network.inc"
 
-#define NETWORK(name)                                                                                                                      \
-    { load_batch_##name, merge_batch_##name, take_rank_##name, take_points_##name, restore_zeros_##name }
+#define NETWORK(name) {load_batch_##name, merge_batch_##name, take_rank_##name, take_points_##name, restore_zeros_##name}
 
 #define DEFINE_FILTER(name, type)                                                                                                          \
     static st_range_counts filter_##name(const void *elements, size_t count, st_key_range range, void *to) {                               \
@@ -34,8 +33,7 @@
         return pick(type, elements, count, low_rank, high_rank);                                                                           \
     }                                                                                                                                      \
     static int64_t successor_##name(const void *elements, size_t count, int64_t key) { return successor(type, elements, count, key); }
-#define FILTER(name)                                                                                                                       \
-    { filter_##name, pick_##name, successor_##name }
+#define FILTER(name) {filter_##name, pick_##name, successor_##name}
 
 #define DEFINE_TRANSPOSE(size)                                                                                                             \
     static void transpose_##size(const void *from, ptrdiff_t from_stride, size_t rows, size_t cols, void *to, ptrdiff_t to_stride) {       \

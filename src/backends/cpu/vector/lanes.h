@@ -40,7 +40,7 @@ enum { LANES = 1 << LANE_BITS };
     return (x) == 4 ? PERMUTE(a, b, SOURCE, 4) : PERMUTE(a, b, SOURCE, 8)
 
 #define SWAPPED(i, distance) (((i) ^ (distance)) % LANES)
-#define MIRRORED(i, half) (((i) ^ (2 * (half)-1)) % LANES)
+#define MIRRORED(i, half) (((i) ^ (2 * (half) - 1)) % LANES)
 #define UPPER_OF(i, half) ((i) + (i) / (half) % 2 * LANES)
 #define UNZIPPED(i, is_odd) ((i) / 4 * 4 + (i) % 2 * 2 + (i) / 2 % 2 * LANES + (is_odd))
 #define UNZIPPED_PIECES(i, is_odd) ((i) / 4 * 8 + (i) % 4 + 4 * (is_odd))

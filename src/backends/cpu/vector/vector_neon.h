@@ -96,8 +96,7 @@ typedef struct vec_pair {
 
 /* Moves the lanes of a mask to the front, and the others behind them, both in order. The mask has four lanes of 4 bytes. */
 INLINE vec_pair v_pair_set_first(vec_pair v, vec mask, size_t *count) {
-#define PAIR(a, b)                                                                                                                         \
-    { 0x0706050403020100 + (a)*0x0808080808080808, 0x0706050403020100 + (b)*0x0808080808080808 }
+#define PAIR(a, b) {0x0706050403020100 + (a) * 0x0808080808080808, 0x0706050403020100 + (b) * 0x0808080808080808}
     /* clang-format off */
     static const vec fronts[16] = {PAIR(0, 1), PAIR(0, 1), PAIR(1, 0), PAIR(0, 1), PAIR(2, 0), PAIR(0, 2), PAIR(1, 2), PAIR(0, 1),
                                    PAIR(3, 0), PAIR(0, 3), PAIR(1, 3), PAIR(0, 1), PAIR(2, 3), PAIR(0, 2), PAIR(1, 2), PAIR(0, 1)};

@@ -128,7 +128,6 @@ struct st_device_kernel {
 
 void st_device_back(st_value *value);
 void st_device_release(st_value *value);
-#define ST_DEVICE_OPERATION(NAME, ...)                                                                                                     \
-    { .name = (NAME), .back = st_device_back, .release = st_device_release, .is_placed = 1, __VA_ARGS__ }
+#define ST_DEVICE_OPERATION(NAME, ...) {.name = (NAME), .back = st_device_back, .release = st_device_release, .is_placed = 1, __VA_ARGS__}
 
 #endif

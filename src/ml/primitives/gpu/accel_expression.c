@@ -14,7 +14,9 @@
 #include "primitives/map_table.h"
 
 #define SOURCE(NAME, N, CLASS, EXPRESSION, ...) {#NAME, #EXPRESSION, #__VA_ARGS__},
-static const struct { const char *name, *expression, *derivatives; } sources[ST_MAP_COUNT] = {ST_ELEMENTWISE_LIST(SOURCE)};
+static const struct {
+    const char *name, *expression, *derivatives;
+} sources[ST_MAP_COUNT] = {ST_ELEMENTWISE_LIST(SOURCE)};
 
 /*
  * The binary operators, with the WGSL functions that implement them for numbers and for truth values. is_test marks those that compare.
