@@ -27,7 +27,7 @@ for part in "$@"; do
     scaling) more="valgrind" ;;
     mpi | openmpi) more="mpich libmpich-dev" ;;
     spark) more=default-jre-headless ;;
-    lint) more="clang-format-22 clang-tidy-22 shellcheck" ;;
+    lint) more="clang-format-22 clang-tidy-22 shellcheck libfftw3-dev libmpich-dev r-base-core" ;;
     firefox) more=firefox-esr ;;
     r) more="r-base-core make r-cran-xts r-cran-lubridate r-cran-bit64 clang-22" ;;
     r-checks) more="r-base-core make r-cran-matrixstats qpdf devscripts clang-22 libclang-rt-22-dev gcc-aarch64-linux-gnu

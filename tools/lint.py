@@ -4,39 +4,45 @@
 
 usage: tools/lint.py [FILE...]
 
-C: clang-format, and clang-tidy with the compile commands of build/release. Python: ruff, and mypy except on tests. Shell:
-shellcheck. ruff and mypy come from the environment that tools/get_python_peers.sh creates. A tool that is missing skips its files,
-and says so. A file that passed clang-tidy is not checked again until it, a header, a flag or the tool changes.
-With ST_TEST_LONG=0, as in `sh ./test.sh ci`, and without FILE, clang-tidy checks only the sources that changed since the last release
-was recorded in tests/released.
-The last line is "N passed, N failed, N skipped", in files.
+  C, with headers and templates   clang-format, and clang-tidy with the compile commands of build/release
+  Python                          ruff, and mypy except on tests
+  JavaScript                      oxlint, and tsc except on tests
+  R                               jarl
+  shell                           shellcheck
+
+`sh ./test.sh lint` installs these tools. One that is missing skips its files, and says so. A file that passed clang-tidy is not checked
+again until it, a header, a flag or the tool changes. With ST_TEST_LONG=0, as in `sh ./test.sh ci`, and without FILE, clang-tidy checks only
+the files that changed since the last commit that recorded a release in tests/released, or changed .clang-tidy.
+The last line is "N passed, N failed, N skipped", in checks.
 """
 from __future__ import annotations
 
-import concurrent.futures
-import contextlib
+import collections
 import functools
-import hashlib
-import json
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+import clang_tidy
+from clang_tidy import CACHE
 
 ROOT = Path(__file__).resolve().parents[1]
 EXEMPT = ROOT / "tools/lint_exempt.txt"
 BUILD = ROOT / "build/release"
-OF_GCC = re.compile(r' -(Wa,[^ "]+|mmem(set|cpy)-strategy=[^ "]+|fvect-cost-model=[a-z]+|fschedule-insns2|-param=[^ "]+|fno-(tree-pre'
-                    r"|unsafe-math-optimizations|gcse[a-z-]*|rerun-cse-after-loop|predictive-commoning|split-(paths|loops)"
-                    r"|tree-loop-distribution|loop-[a-z-]+|ipa-(cp-clone|icf)|code-hoisting|thread-jumps|schedule-insns2))")
 PACKAGE = "bindings/python/spiraltorch/"
-CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "spiraltorch"
-CLANG_TIDY = "clang-tidy-22"
+NODE_MODULES = CACHE / "web-lint/node_modules"
+C_SUFFIXES = (".c", *clang_tidy.HEADER_SUFFIXES)
+JAVASCRIPT_SUFFIXES = (".js", ".mjs", ".cjs", ".ts", ".mts", ".cts")
+# CUDA's C++, which is only complete with the text that the library generates. The tests compile it with NVRTC and for the emulator.
+GPU_FRAGMENTS = ("kernels/simt/", "tests/simt/builtins.h", "tests/simt/metal_builtins.h")
 FILES_PER_BATCH = 40
+
+Job = Callable[[], list[str]]  # returns what is wrong, or "", for each of its checks
 
 
 def exempt() -> list[str]:
@@ -56,12 +62,12 @@ def project_files() -> list[str]:
     return sorted(name for name in listed.split("\0") if (ROOT / name).is_file())
 
 
-def unchanged_since_release() -> set[str]:
-    """The files that are as they were when the last release was recorded; none if the history does not show that."""
+def unchanged_since_full_run() -> set[str]:
+    """The files that are as they were at the last commit that needed a full run of clang-tidy; none if the history does not show that."""
     # The first commit of a shallow clone appears to add every file, including the record.
     if git("rev-parse", "--is-shallow-repository").strip() == "true":
         return set()
-    commit = git("log", "-1", "--format=%H", "--diff-filter=A", "--", "tests/released/[0-9]*/SHA256SUMS").strip()
+    commit = git("log", "-1", "--format=%H", "--", "tests/released/[0-9]*/SHA256SUMS", ".clang-tidy").strip()
     if not commit:
         return set()
 
@@ -82,126 +88,95 @@ def is_shell(name: str) -> bool:
         return name.endswith(".sh") or file.readline(64).startswith((b"#!/bin/sh", b"#!/usr/bin/env bash"))
 
 
-@functools.cache
-def compiled() -> dict[str, str]:
-    """The release build's compile command for each source, without GCC-only flags. Also writes them out for clang-tidy."""
-    commands = BUILD / "compile_commands.json"
-    if not commands.is_file():
-        return {}
-    text = commands.read_text(encoding="utf-8")
-    (BUILD / "lint").mkdir(exist_ok=True)
-    # One command a file: clang-tidy would read it once for each, and take the second time for a mistake in a va_list.
-    entries = {entry["file"]: entry for entry in json.loads(OF_GCC.sub("", text))}
-    written = BUILD / f"lint/{os.getpid()}.json"
-    written.write_text(json.dumps(list(entries.values())), encoding="utf-8")
-    written.replace(BUILD / "lint/compile_commands.json")
-    return {os.path.relpath(name, ROOT): entry["command"] for name, entry in entries.items()}
-
-
-@functools.cache
-def file_hash(path: str | Path) -> str:
-    return hashlib.sha256(Path(path).read_bytes()).hexdigest()
-
-
-def tidy_cache_file(*inputs: str) -> Path:
-    return CACHE / "clang-tidy" / hashlib.sha256(" ".join(inputs).replace(str(ROOT), "").encode()).hexdigest()
-
-
-def tidy_stamp(name: str) -> Path | None:
-    """The cache file that records a clean result, named by a hash of all inputs; None if the source's includes cannot be listed."""
-    words = shlex.split(compiled()[name])
-    words = words[:words.index("-o")]
-    settings = [folder / ".clang-tidy" for folder in (ROOT / name).parents if (folder / ".clang-tidy").is_file()]
-
-    def stamp_of(sources: list[str]) -> Path:
-        paths = (shutil.which(CLANG_TIDY) or CLANG_TIDY, *settings, *(os.path.join(ROOT, source) for source in sources))
-        return tidy_cache_file(name, *words, *map(file_hash, paths))
-
-    # An earlier list of includes still holds if none of its files has changed, and no new header can hide one of them.
-    includes = tidy_cache_file("includes", name, *words, *(path for path in project_files() if path.endswith((".h", ".inc"))))
-    with contextlib.suppress(OSError):
-        stamp = stamp_of(includes.read_text(encoding="utf-8").splitlines())
-        if stamp.exists():
-            return stamp
-    listed = subprocess.run([*words, "-M", str(ROOT / name)], cwd=BUILD, capture_output=True, text=True)
-    if listed.returncode != 0:
-        return None
-    sources = [str(BUILD / path).removeprefix(f"{ROOT}/") for path in shlex.split(listed.stdout.replace("\\\n", " "))[1:]]
-    includes.parent.mkdir(parents=True, exist_ok=True)
-    includes.write_text("\n".join(sources), encoding="utf-8")
-    return stamp_of(sources)
-
-
-def peer(module: str) -> list[str]:
-    """The command of a Python tool, from the reference environment if that exists; [] if it is missing."""
-    found = shutil.which(module, path=CACHE / "python/bin") or shutil.which(module)
+def command_of(tool: str) -> list[str]:
+    """The words that start a tool, from the cache directory if it is there; [] if it is missing."""
+    if package := {"oxlint": "oxlint", "tsc": "typescript"}.get(tool):
+        script = NODE_MODULES / package / "bin" / tool
+        return ["node", str(script)] if script.is_file() and shutil.which("node") else []
+    found = shutil.which(tool, path=CACHE / "python/bin") or shutil.which(tool)
     return [found] if found else []
 
 
-def checks(names: Sequence[str]) -> list[tuple[list[str], str]]:
-    """Pairs of a command and a file; the command is empty, but for the tool's name, where the tool is missing."""
-    found: list[tuple[list[str], str]] = []
-
-    def add(tool: str, command: list[str], name: str) -> None:
-        found.append((command if command and shutil.which(command[0]) else ["", tool], name))
-
-    known = compiled()
-    typed: dict[str, list[str]] = {}  # by folder: each start of mypy takes seconds
-    for name in names:
-        suffix = Path(name).suffix
-        if suffix in {".c", ".h", ".inc"}:
-            add("clang-format-22", ["clang-format-22", "--dry-run", "-Werror"], name)
-        if suffix == ".c" and name in known:
-            add(CLANG_TIDY, [CLANG_TIDY, "--quiet", "-p", str(BUILD / "lint")], name)
-        if suffix == ".py":
-            add("ruff", [*peer("ruff"), "check", "--quiet", "--no-cache"] if peer("ruff") else [], name)
-        if suffix == ".py" and not name.startswith("tests/") and not (ROOT / f"{name}i").exists():  # a stub takes precedence
-            folder = next((root for root in (PACKAGE, "bench/") if name.startswith(root)), os.path.dirname(name))
-            typed.setdefault(folder, []).append(name)
-        if is_shell(name):
-            add("shellcheck", ["shellcheck", "-x"], name)
-    for folder, (*others, last) in typed.items():
-        bases = ["--explicit-package-bases"] if folder.startswith("bench") else []  # its modules are named from bench/
-        add("mypy", [*peer("mypy"), "--strict", "--ignore-missing-imports", "--follow-imports=silent", "--allow-any-generics",
-                     "--allow-untyped-calls", *bases, *others] if peer("mypy") else [], last)
-    return found
-
-
-def run(check: tuple[list[str], str]) -> str:
-    """What is wrong with the file; "" where nothing is."""
-    command, name = check
-    stamp = tidy_stamp(name) if command[0] == CLANG_TIDY else None
-    if stamp is not None and stamp.exists():
-        return ""
-    top = os.path.dirname(name).split("/")[0]
+def complaint_of(command: Sequence[str], names: Sequence[str]) -> str:
+    """What a command finds wrong with the files; "" if nothing."""
+    top = os.path.dirname(names[0]).split("/")[0]
     modules = [ROOT / "bindings/python", *([ROOT / top] if top == "bench" else [])]
     environment = {**os.environ, "PYTHONPATH": "", "MYPYPATH": os.pathsep.join(map(str, modules)),
                    "MYPY_CACHE_DIR": str(CACHE / "mypy" / top)}
-    done = subprocess.run([*command, name], cwd=ROOT, capture_output=True, text=True, env=environment)
-    if stamp is not None and done.returncode == 0:
-        stamp.parent.mkdir(parents=True, exist_ok=True)
-        stamp.touch()
-    return "" if done.returncode == 0 else (done.stdout + done.stderr).strip() or f"{name}: {command[0]} failed without output"
+    done = subprocess.run([*command, *names], cwd=ROOT, capture_output=True, text=True, env=environment)
+    return "" if done.returncode == 0 else (done.stdout + done.stderr).strip() or f"{names[0]}: {command[0]} failed without output"
 
 
-def batches(runnable: Sequence[tuple[list[str], str]]) -> list[tuple[list[str], list[str]]]:
-    """Group the files that have the same command. clang-tidy gets one at a time, because its results are cached by file."""
-    files: dict[tuple[str, ...], list[str]] = {}
-    for command, name in runnable:
-        files.setdefault(tuple(command), []).append(name)
-    found = []
-    for shared, names in files.items():
-        size = 1 if shared[0] == CLANG_TIDY else FILES_PER_BATCH
-        found += [(list(shared), names[first:first + size]) for first in range(0, len(names), size)]
-    return found
-
-
-def run_batch(batch: tuple[list[str], list[str]]) -> list[str]:
-    """Return the result of `run` for each file. Starting a tool takes longer than a check, so only a batch that fails is split."""
-    command, names = batch
-    if len(names) > 1 and not run(([*command, *names[:-1]], names[-1])):
+def check_batch(command: Sequence[str], names: Sequence[str]) -> list[str]:
+    """Starting a tool takes longer than a check, so only a batch that fails is split."""
+    if len(names) > 1 and not complaint_of(command, names):
         return [""] * len(names)
-    return [run((command, name)) for name in names]
+    return [complaint_of(command, [name]) for name in names]
+
+
+def check_together(command: Sequence[str], names: Sequence[str]) -> list[str]:
+    return [complaint_of(command, names)]
+
+
+def check_javascript_types(command: Sequence[str], names: Sequence[str]) -> list[str]:
+    """tsc also reports on the files that these import, which may be exempt."""
+    messages = re.split(r"\n(?=\S)", complaint_of(command, names))
+    matches = ((message, re.match(r"(.+?)\(\d+,\d+\): ", message)) for message in messages)
+    return ["\n".join(message for message, place in matches if place is None or place[1] in names)]
+
+
+class Plan:
+    """The jobs to run, and how many checks each missing tool prevents."""
+
+    def __init__(self) -> None:
+        self.jobs: list[Job] = []
+        self.skipped: collections.Counter[str] = collections.Counter()
+
+    def add(self, words: str, names: Sequence[str], check: Callable[[Sequence[str], Sequence[str]], list[str]] = check_batch,
+            *more: str) -> None:
+        """`words` are a tool and its options, and `more` are options that may contain spaces."""
+        tool, *options = words.split()
+        if not names:
+            return
+        if not command_of(tool):
+            self.skipped[tool] += len(names)
+            return
+        size = FILES_PER_BATCH if check is check_batch else len(names)
+        command = [*command_of(tool), *options, *more]
+        self.jobs += [functools.partial(check, command, names[first:first + size]) for first in range(0, len(names), size)]
+
+    def add_clang_tidy(self, names: Sequence[str], pool: ThreadPoolExecutor) -> None:
+        is_configured = (BUILD / "compile_commands.json").is_file()
+        lacking = {name: clang_tidy.missing_tool(name) if is_configured else "build/release (cmake --preset release)" for name in names}
+        self.skipped.update(filter(None, lacking.values()))
+        names = [name for name in names if not lacking[name]]
+
+        project = clang_tidy.Project(ROOT, BUILD, sorted({*project_files(), *names}))
+        files = collections.defaultdict(list)
+        for name, unit in zip(names, pool.map(project.unit_for, names), strict=True):
+            files[unit].append(name)
+
+        def check(unit: clang_tidy.Unit) -> list[str]:
+            return [project.check(unit, files[unit])]
+
+        self.jobs += [functools.partial(check, unit) for unit in files]
+
+    def add_python(self, names: Sequence[str]) -> None:
+        self.add("ruff check --quiet --no-cache", names)
+        typed = collections.defaultdict(list)  # by folder: each start of mypy takes seconds
+        for name in names:
+            if not name.startswith("tests/") and not (ROOT / f"{name}i").exists():  # a stub takes precedence
+                typed[next((root for root in (PACKAGE, "bench/") if name.startswith(root)), os.path.dirname(name))].append(name)
+        for folder, files in typed.items():
+            bases = "--explicit-package-bases" if folder.startswith("bench") else ""  # its modules are named from bench/
+            self.add(f"mypy --strict --ignore-missing-imports --follow-imports=silent --allow-any-generics --allow-untyped-calls {bases}",
+                     files, check_together)
+
+    def add_javascript(self, names: Sequence[str]) -> None:
+        self.add("oxlint --deny-warnings --no-ignore", names)
+        self.add("tsc --noEmit --pretty false --allowJs --checkJs --strict --skipLibCheck --target esnext --module nodenext "
+                 "--lib esnext,dom --types node", [name for name in names if not name.startswith("tests/")], check_javascript_types,
+                 "--typeRoots", str(NODE_MODULES / "@types"))
 
 
 def main(arguments: Sequence[str]) -> int:
@@ -209,21 +184,28 @@ def main(arguments: Sequence[str]) -> int:
         print(__doc__)
         return 0
     names = [os.path.relpath(Path(name).resolve(), ROOT) for name in arguments] or candidates()
-    wanted = checks(names)
-    if not arguments and os.environ.get("ST_TEST_LONG") == "0":
-        unchanged = unchanged_since_release()
-        wanted = [(command, name) for command, name in wanted if CLANG_TIDY not in command or name not in unchanged]
+    unchanged = unchanged_since_full_run() if not arguments and os.environ.get("ST_TEST_LONG") == "0" else set()
 
-    missing = {command[1] for command, _ in wanted if not command[0]}
-    runnable = [check for check in wanted if check[0][0]]
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        complaints = [each for results in pool.map(run_batch, batches(runnable)) for each in results]
-    for complaint in filter(None, complaints):
-        print(complaint)
-    for tool in sorted(missing):
+    def ending_in(*suffixes: str) -> list[str]:
+        return [name for name in names if name.endswith(suffixes)]
+
+    plan = Plan()
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
+        plan.add_python(ending_in(".py"))
+        plan.add_javascript(ending_in(*JAVASCRIPT_SUFFIXES))
+        plan.add("jarl check", ending_in(".R"))
+        plan.add("shellcheck -x", [name for name in names if is_shell(name)])
+        plan.add("clang-format-22 --dry-run -Werror", ending_in(*C_SUFFIXES))
+        plan.add_clang_tidy([name for name in ending_in(*C_SUFFIXES) if name not in unchanged and not name.startswith(GPU_FRAGMENTS)], pool)
+
+        passed = failed = 0
+        for complaint in (each for results in pool.map(lambda job: job(), plan.jobs) for each in results):
+            passed, failed = passed + (not complaint), failed + bool(complaint)
+            if complaint:
+                print(complaint, flush=True)
+    for tool in sorted(plan.skipped):
         print(f"skipped: {tool} is not installed")
-    failed = sum(map(bool, complaints))
-    print(f"{len(runnable) - failed} passed, {failed} failed, {len(wanted) - len(runnable)} skipped")
+    print(f"{passed} passed, {failed} failed, {plan.skipped.total()} skipped")
     return 1 if failed else 0
 
 

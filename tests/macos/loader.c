@@ -111,6 +111,7 @@ static void visit_sections(int count, unsigned kind) {
 int main(int argc, char **argv) {
     const int descriptor = argc < 2 ? -1 : open(argv[1], O_RDONLY);
     const uint8_t *file = mmap(NULL, most_bytes, PROT_READ, MAP_PRIVATE, descriptor, 0);
+    /* NOLINTNEXTLINE(clang-analyzer-security.MmapWriteExec): one mapping holds the code and the data */
     image = mmap(NULL, most_bytes, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     if (file == MAP_FAILED || image == MAP_FAILED) return fputs("usage: loader PROGRAM [ARGUMENT...]\n", stderr), 2;
     const struct lists *lists = NULL;

@@ -130,8 +130,10 @@ WEB_EXPORT(tuner_narrow) st_status web_tuner_narrow(web_tuner *tuner, web_gpu_pl
     options.kind_count = options.dtype_count = options.thread_count = options.shape_count = 1;
     options.k_count = cell.kind != ST_FFT;
     options.most_bytes = INT64_MAX;
+    /* NOLINTBEGIN(clang-analyzer-security.insecureAPI.strcpy): the name was cut to leave room for both */
     if (call->order == ST_UNSORTED) strcat(tuner->device.device, unsorted_suffix);
     if (web_gpu_has_lengths(plan)) strcat(tuner->device.device, lengths_suffix);
+    /* NOLINTEND(clang-analyzer-security.insecureAPI.strcpy) */
     tuner->cell = cell;
     st_survey_destroy(tuner->survey);
     tuner->survey = NULL;
@@ -256,6 +258,7 @@ static st_status fill_cell(web_tuner *tuner, const st_rank_request *request) {
     tuner->values_bytes = request->outputs & ST_OUT_VALUES ? outputs * size : 0;
     tuner->indices_bytes = !is_fft && request->outputs & ST_OUT_INDICES ? outputs * (size_t)st_dtype_size(request->index_dtype) : 0;
     tuner->indices_at = (tuner->values_bytes + 7) / 8 * 8;
+    /* NOLINTNEXTLINE(clang-analyzer-optin.portability.UnixAPI): a request has values or indices */
     tuner->outputs[CASES] = malloc(tuner->indices_at + tuner->indices_bytes);
     for (int i = 0; i < cases; i++) {
         tuner->inputs[i] = calloc((bytes + 3) / 4, 4); /* WebGPU uploads whole words */

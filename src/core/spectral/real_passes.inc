@@ -87,13 +87,15 @@ INLINE void NAME(one_to_reals)(const st_real_pass *pass, const size_t radix, con
         }                                                                                                                                  \
     }
 
-INLINE void NAME(from_reals_of)(const st_real_pass *pass, const size_t radix, const REAL *from,
-                                REAL *to){EACH_LINE(NAME(one_from_reals)(pass, radix, twiddles, in + line, out + 2 * line),
-                                                    pass -> real_pitch, 2 * (ptrdiff_t)(radix / 2 + 1) * pass->complex_pitch)}
+INLINE void NAME(from_reals_of)(const st_real_pass *pass, const size_t radix, const REAL *from, REAL *to) {
+    EACH_LINE(NAME(one_from_reals)(pass, radix, twiddles, in + line, out + 2 * line), pass->real_pitch,
+              2 * (ptrdiff_t)(radix / 2 + 1) * pass->complex_pitch);
+}
 
-INLINE void NAME(to_reals_of)(const st_real_pass *pass, const size_t radix, const REAL *from,
-                              REAL *to){EACH_LINE(NAME(one_to_reals)(pass, radix, twiddles, in + 2 * line, out + line),
-                                                  2 * (ptrdiff_t)(radix / 2 + 1) * pass->complex_pitch, pass->real_pitch)}
+INLINE void NAME(to_reals_of)(const st_real_pass *pass, const size_t radix, const REAL *from, REAL *to) {
+    EACH_LINE(NAME(one_to_reals)(pass, radix, twiddles, in + 2 * line, out + line), 2 * (ptrdiff_t)(radix / 2 + 1) * pass->complex_pitch,
+              pass->real_pitch);
+}
 #undef EACH_LINE
 
 #define EACH_RADIX(RUN)                                                                                                                    \
@@ -106,10 +108,8 @@ INLINE void NAME(to_reals_of)(const st_real_pass *pass, const size_t radix, cons
             GREATER_RADICES(RUN)                                                                                                           \
         default: RUN(pass, pass->radix, from, to); break;                                                                                  \
     }
-static void NAME(from_reals)(const st_real_pass *pass, const void *from, void *to) {
-    EACH_RADIX(NAME(from_reals_of))
-}
-static void NAME(to_reals)(const st_real_pass *pass, const void *from, void *to) { EACH_RADIX(NAME(to_reals_of)) }
+static void NAME(from_reals)(const st_real_pass *pass, const void *from, void *to) { EACH_RADIX(NAME(from_reals_of)); }
+static void NAME(to_reals)(const st_real_pass *pass, const void *from, void *to) { EACH_RADIX(NAME(to_reals_of)); }
 #undef EACH_RADIX
 
 #undef FIRST_PAIRS

@@ -28,9 +28,9 @@ void st_windows_begin(int *argc, char ***argv) {
     int count = 0, has_console = 0;
     wchar_t **words = CommandLineToArgvW(GetCommandLineW(), &count);
     texts = words == NULL ? NULL : calloc((size_t)count + 1, sizeof *texts);
-    for (int i = 0; texts != NULL && i < count; i++)
-        if ((texts[i] = st_windows_narrow(words[i])) == NULL) texts = NULL;
-    if (texts != NULL) *argc = count, *argv = texts;
+    int converted = 0;
+    while (texts != NULL && converted < count && (texts[converted] = st_windows_narrow(words[converted])) != NULL) converted++;
+    if (texts != NULL && converted == count) *argc = count, *argv = texts;
     LocalFree(words);
     /* wgpu-native loads DLLs by name. This takes the working directory's place in the search. */
     wchar_t system[MAX_PATH];

@@ -90,6 +90,7 @@ static int rename_as_posix(const wchar_t *from, const wchar_t *to) {
     if (is_done) {
         memcpy(request, &(DWORD){REPLACES | AS_POSIX}, sizeof(DWORD));
         request->FileNameLength = (DWORD)name_bytes;
+        /* NOLINTNEXTLINE(bugprone-not-null-terminated-result): the request has the length */
         memcpy((char *)request + offsetof(FILE_RENAME_INFO, FileName), to, name_bytes);
         is_done = SetFileInformationByHandle(handle, RENAME_WITH_FLAGS, request, (DWORD)(sizeof *request + name_bytes));
     }

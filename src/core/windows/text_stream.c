@@ -18,7 +18,6 @@ FILE *open_memstream(char **text, size_t *size) {
 int st_windows_close_text(FILE *stream, char **text, size_t *size) {
     const int64_t length = fflush(stream) == 0 && !ferror(stream) ? _ftelli64(stream) : -1;
     *text = length < 0 ? NULL : calloc((size_t)length + 1, 1);
-    rewind(stream);
-    *size = *text == NULL ? 0 : fread(*text, 1, (size_t)length, stream);
+    *size = *text == NULL || fseek(stream, 0, SEEK_SET) != 0 ? 0 : fread(*text, 1, (size_t)length, stream);
     return fclose(stream) == 0 && (int64_t)*size == length ? 0 : EOF;
 }

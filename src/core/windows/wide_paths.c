@@ -88,7 +88,7 @@ static wchar_t *whole(const wchar_t *path) {
     const int is_shared = made[FRONT] == '\\';
     const wchar_t *front = is_shared ? L"\\\\?\\UNC" : L"\\\\?\\";
     wmemmove(made + wcslen(front), made + FRONT + is_shared, length - (DWORD)is_shared);
-    return wmemcpy(made, front, wcslen(front));
+    return wmemcpy(made, front, wcslen(front)); /* NOLINT(bugprone-not-null-terminated-result): the path follows */
 }
 
 enum { LONGEST_PATH = 32767 };
@@ -98,7 +98,7 @@ static DWORD path_of(HANDLE handle, wchar_t path[LONGEST_PATH]) {
     const DWORD length = GetFinalPathNameByHandleW(handle, path, LONGEST_PATH, 0);
     if (length > 0 && length < LONGEST_PATH) return length;
     st_windows_fail();
-    UNICODE_STRING *name = calloc(LONGEST_PATH, sizeof *path);
+    UNICODE_STRING *name = calloc(LONGEST_PATH, sizeof *path); /* NOLINT(clang-analyzer-unix.MallocSizeof): the characters follow */
     const int is_named = name != NULL && NtQueryObject(handle, ObjectNameInformation, name, LONGEST_PATH * sizeof *path, NULL) == 0 &&
                          name->Length > 8 && wcsncmp(name->Buffer, L"\\??\\", 4) == 0;
     const DWORD count = is_named ? name->Length / sizeof *path : 0;

@@ -20,7 +20,7 @@ static int32_t legal(void *self, int32_t kind, int32_t mk, int32_t mkd) {
 
 static void describe(void *self, const st_rank_request *request, const st_choice *choice, const st_device_caps *caps, char name[64]) {
     (void)self, (void)request, (void)choice, (void)caps;
-    strcpy(name, "maximum/loop");
+    memcpy(name, "maximum/loop", sizeof "maximum/loop");
 }
 
 static double estimate(void *self, const st_rank_request *request, const st_choice *choice, const st_device_caps *caps) {
