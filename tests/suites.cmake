@@ -137,7 +137,7 @@ st_add_pytest(structure/tree ARGS tests/structure SIZE quick COST 15)
 st_add_pytest(released/records ARGS tests/released SIZE quick COST 90)
 st_add_test(setup/lint_tools COMMAND sh tools/get_web_peers.sh lint SETUP lint_tools)
 st_add_test(lint/files COMMAND "${system_python}" tools/lint.py SIZE ci NEEDS lint_tools zig COST 100)
-st_add_pytest(lint/planted_faults ARGS tests/lint PYTHON bare SIZE ci NEEDS lint_tools zig)
+st_add_pytest(lint/planted_faults ARGS tests/lint SIZE ci NEEDS lint_tools zig)
 
 set(large 1) # the sparse row of 20 GB
 if(DEFINED ENV{ST_TEST_LARGE})

@@ -26,6 +26,7 @@ HEADER_SUFFIXES = (".h", ".inc")
 ONLY_FOR_GCC = re.compile(r"-(W.*|fvect-cost-model=.*|fschedule-insns2|-param=.*|fno-(tree-pre|unsafe-math-optimizations|gcse.*"
                           r"|rerun-cse-after-loop|predictive-commoning|split-(paths|loops)|tree-loop-distribution|loop-.*"
                           r"|ipa-(cp-clone|icf)|code-hoisting|thread-jumps|schedule-insns2))")
+TEST_OF_INSTRUCTION_SET = re.compile(r"^#(el)?if.*\b__(AVX|SSE|F16C|FMA|ARM|aarch64|wasm)", re.MULTILINE)
 INCLUDE_FOLDERS = ("include", "src/core", "src/backends", "src/runtime", "src/algorithms", "src/ml", "cli", "mpi", "mpi/include",
                    "tests/support", "tests/property", "tests/package/hosts/program")
 
@@ -46,8 +47,8 @@ def cross_platform(paths: str, flags: str, *folders: str) -> Platform:
                     "zig (sh tools/get_zig.sh)")
 
 
-def library_platform(paths: str, header: str, provider: str) -> Platform:
-    return Platform(paths, (f"-isystem{os.path.dirname(header)}",), Path(header), provider)
+def library_platform(paths: str, header: str, provider: str, *flags: str) -> Platform:
+    return Platform(paths, (f"-isystem{os.path.dirname(header)}", *flags), Path(header), provider)
 
 
 WASI = "--target=wasm32-wasi -msimd128 -matomics -D_WASI_EMULATED_SIGNAL"
@@ -59,7 +60,7 @@ PLATFORMS = (
     cross_platform(r"^tests/windows/", "--target=x86_64-windows-gnu", "any-windows-any"),
     cross_platform(r"/windows/", "--target=x86_64-windows-gnu -D_GNU_SOURCE= -D_FILE_OFFSET_BITS=64 -include src/core/windows/posix.h",
                    "any-windows-any"),
-    library_platform(r"^bindings/r/", "/usr/share/R/include/R.h", "R (Debian: r-base-core)"),
+    library_platform(r"^bindings/r/", "/usr/share/R/include/R.h", "R (Debian: r-base-core)", "-std=gnu17"),  # R 4.2 has no C23
     library_platform(r"^(tests/)?mpi/|^examples/(spread_latencies|three_stage_topk)",
                      f"/usr/include/{os.uname().machine}-linux-gnu/mpich/mpi.h", "MPICH (Debian: libmpich-dev)"),
     library_platform(r"^bench/fft/", "/usr/include/fftw3.h", "FFTW (Debian: libfftw3-dev)"),
@@ -76,14 +77,6 @@ class Unit:
 
 def platform_of(name: str) -> Platform | None:
     return next((platform for platform in PLATFORMS if re.search(platform.paths, name)), None)
-
-
-def missing_tool(name: str) -> str:
-    """What has to be installed to check this file, or ""."""
-    platform = platform_of(name)
-    if not shutil.which(CLANG_TIDY):
-        return CLANG_TIDY
-    return platform.provider if platform and not platform.headers.exists() else ""
 
 
 class Project:
@@ -115,6 +108,17 @@ class Project:
                 found[included].append(name)
         return found
 
+    def missing_tool(self, name: str) -> str:
+        """What has to be installed or configured to check this file, or ""."""
+        platform = platform_of(name)
+        if not shutil.which(CLANG_TIDY):
+            return CLANG_TIDY
+        if not (self.build / "compile_commands.json").is_file():
+            return "a configured build (cmake --preset release)"
+        if name.startswith("bindings/python/") and not any(source.startswith("bindings/python/") for source in self.compiled):
+            return "a build with -DST_BUILD_PYTHON=ON"
+        return platform.provider if platform and not platform.headers.exists() else ""
+
     def unit_of(self, source: str, platform: Platform | None) -> Unit:
         if platform is None and source in self.compiled:
             return Unit(source, self.compiled[source])
@@ -125,7 +129,7 @@ class Project:
         return CACHE / "clang-tidy" / hashlib.sha256(" ".join(inputs).encode()).hexdigest()
 
     def list_includes(self, unit: Unit) -> list[str]:
-        """The source and all files that it includes; [] if the preprocessor fails."""
+        """The source and all files that it includes, as the compiler spells them; [] if the preprocessor fails."""
         # An earlier list still holds if none of its files has changed, and no new header can hide one of them.
         earlier = self.cache_file("includes", unit.source, *unit.flags, self.header_names)
         with contextlib.suppress(OSError):
@@ -135,7 +139,7 @@ class Project:
         listed = subprocess.run([CLANG, *unit.flags, "-w", "-M", unit.source], cwd=self.root, capture_output=True, text=True, check=False)
         if listed.returncode != 0:
             return []
-        names = list(dict.fromkeys(os.path.normpath(name) for name in shlex.split(listed.stdout.replace("\\\n", " "))[1:]))
+        names = list(dict.fromkeys(shlex.split(listed.stdout.replace("\\\n", " "))[1:]))
         earlier.parent.mkdir(parents=True, exist_ok=True)
         partial = earlier.with_suffix(f".{os.getpid()}.{id(names)}")
         partial.write_text(json.dumps({name: self.hash_of(name) for name in names}), encoding="utf-8")
@@ -151,25 +155,33 @@ class Project:
             seen.update(level)
             yield from (name for name in level if name.endswith(".c"))
 
-    def unit_for(self, name: str) -> Unit:
+    def units_for(self, name: str) -> list[Unit]:
         """What to compile to check a file. A header that no source includes is compiled by itself."""
+        units: dict[tuple[str, ...], Unit] = {}  # by their instruction sets
         if name.endswith(HEADER_SUFFIXES):
+            tests_instruction_set = TEST_OF_INSTRUCTION_SET.search((self.root / name).read_text(encoding="utf-8"))
             for source in self.possible_sources(name):
                 unit = self.unit_of(source, platform_of(name) or platform_of(source))
-                if name in self.included_by(unit):
-                    return unit
-        return self.unit_of(name, platform_of(name))
+                instruction_set = tuple(flag for flag in unit.flags if flag.startswith(("-m", "--target")))
+                if instruction_set in units or (units and self.missing_tool(source)):
+                    continue
+                if name in map(os.path.normpath, self.included_by(unit)):
+                    units[instruction_set] = unit
+                    if not tests_instruction_set:
+                        break
+        return list(units.values()) or [self.unit_of(name, platform_of(name))]
 
     def check(self, unit: Unit, names: Sequence[str]) -> str:
         """The findings in those files of a unit; "" if there are none."""
-        command = [CLANG_TIDY, "--quiet", "--header-filter=.*", f"--line-filter={json.dumps([{'name': name} for name in names])}"]
+        included = self.included_by(unit)
+        spellings = sorted({*names, *(name for name in included if os.path.normpath(name) in names)})  # such as a/../b/c.h
+        command = [CLANG_TIDY, "--quiet", "--header-filter=.*", f"--line-filter={json.dumps([{'name': name} for name in spellings])}"]
         if any(name != unit.source and ") {" in (self.root / name).read_text(encoding="utf-8") for name in names):
             # Otherwise the analyzer enters an included function only from a call in the source.
             command += ["--extra-arg=-Xclang", "--extra-arg=-analyzer-opt-analyze-headers"]
         command += [unit.source, "--", *unit.flags, "-w"]
 
         settings = [str(folder / ".clang-tidy") for folder in (self.root / unit.source).parents if (folder / ".clang-tidy").is_file()]
-        included = self.included_by(unit)
         stamp = self.cache_file(*command, *map(self.hash_of, [shutil.which(CLANG_TIDY) or CLANG_TIDY, *settings, *included]))
         if included and stamp.exists():
             return ""

@@ -146,15 +146,15 @@ class Plan:
         self.jobs += [functools.partial(check, command, names[first:first + size]) for first in range(0, len(names), size)]
 
     def add_clang_tidy(self, names: Sequence[str], pool: ThreadPoolExecutor) -> None:
-        is_configured = (BUILD / "compile_commands.json").is_file()
-        lacking = {name: clang_tidy.missing_tool(name) if is_configured else "build/release (cmake --preset release)" for name in names}
+        project = clang_tidy.Project(ROOT, BUILD, sorted({*project_files(), *names}))
+        lacking = {name: project.missing_tool(name) for name in names}
         self.skipped.update(filter(None, lacking.values()))
         names = [name for name in names if not lacking[name]]
 
-        project = clang_tidy.Project(ROOT, BUILD, sorted({*project_files(), *names}))
         files = collections.defaultdict(list)
-        for name, unit in zip(names, pool.map(project.unit_for, names), strict=True):
-            files[unit].append(name)
+        for name, units in zip(names, pool.map(project.units_for, names), strict=True):
+            for unit in units:
+                files[unit].append(name)
 
         def check(unit: clang_tidy.Unit) -> list[str]:
             return [project.check(unit, files[unit])]
@@ -174,7 +174,7 @@ class Plan:
 
     def add_javascript(self, names: Sequence[str]) -> None:
         self.add("oxlint --deny-warnings --no-ignore", names)
-        self.add("tsc --noEmit --pretty false --allowJs --checkJs --strict --skipLibCheck --target esnext --module nodenext "
+        self.add("tsc --noEmit --pretty false --allowJs --checkJs --strict --target esnext --module nodenext "
                  "--lib esnext,dom --types node", [name for name in names if not name.startswith("tests/")], check_javascript_types,
                  "--typeRoots", str(NODE_MODULES / "@types"))
 
@@ -204,7 +204,7 @@ def main(arguments: Sequence[str]) -> int:
             if complaint:
                 print(complaint, flush=True)
     for tool in sorted(plan.skipped):
-        print(f"skipped: {tool} is not installed")
+        print(f"skipped: {tool} is missing")
     print(f"{passed} passed, {failed} failed, {plan.skipped.total()} skipped")
     return 1 if failed else 0
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """tools/lint.py finds faults in new files, and leaves alone those that are older than it."""
+import json
 import os
 import runpy
 import shutil
@@ -27,6 +28,7 @@ FAULTS = {
     "quotes.sh": ("#!/bin/sh\n", "#!/bin/sh\nrm -r $1\n", "SC2086"),
     "unused.js": (TYPED, "const unused = 1;\nexport {};\n", "no-unused-vars"),
     "mistyped.mjs": (TYPED, f"{TYPED}twice('two');\n", "TS2345"),
+    "mistyped.d.ts": ("export const one: number;\n", "export const one: Unknown;\n", "TS2304"),
     "missing.R": ("any(x > 0)\n", "x == NA\n", "equals_na"),
 }
 
@@ -54,7 +56,7 @@ def test_a_fault_is_found(folder, name):
     for path in clean:
         path.write_text(clean_text, encoding="utf-8")
     done = lint(clean[0], folder / name, clean[1])
-    if "skipped: " in done.stdout:
+    if "skipped: " in done.stdout and not os.environ.get("ST_TEST_PYTHON_PEERS"):  # with it, test.sh has installed every tool
         pytest.skip(done.stdout)
     assert done.returncode == 1 and name in done.stdout and complaint in done.stdout, done.stdout + done.stderr
     assert " 1 failed" in done.stdout and not any(path.name in done.stdout for path in clean), done.stdout
@@ -70,20 +72,21 @@ def test_an_exempt_module_is_not_blamed_for_being_imported(folder):
 
 @pytest.fixture
 def findings(tmp_path, monkeypatch):
-    """Writes files into a project whose build compiles main.c, and returns clang-tidy's findings in one of them."""
-    if clang_tidy.missing_tool("main.c"):
+    """Writes files into a project whose build compiles main.c and avx2.c, and returns clang-tidy's findings in one of them."""
+    if not shutil.which(clang_tidy.CLANG_TIDY):
         pytest.skip(f"{clang_tidy.CLANG_TIDY} is not installed")
     monkeypatch.setattr(clang_tidy, "CACHE", tmp_path / "cache")
     shutil.copy(ROOT / ".clang-tidy", tmp_path)
     (tmp_path / "include").mkdir()
-    (tmp_path / "compile_commands.json").write_text(
-        f'[{{"file": "{tmp_path}/main.c", "command": "cc -std=gnu23 -Iinclude -fno-gcse -o main.o -c main.c"}}]', encoding="utf-8")
+    commands = [{"file": f"{tmp_path}/{name}", "command": f"cc -std=gnu23 -Iinclude {flags} -o a.o -c {name}"}
+                for name, flags in (("main.c", "-fno-gcse"), ("avx2.c", "--target=x86_64-linux-gnu -mavx2"))]
+    (tmp_path / "compile_commands.json").write_text(json.dumps(commands), encoding="utf-8")
 
     def find(name, files):
         for path, text in files.items():
             (tmp_path / path).write_text(text, encoding="utf-8")
         project = clang_tidy.Project(tmp_path, tmp_path, [str(path.relative_to(tmp_path)) for path in tmp_path.rglob("*.*")])
-        return project.check(project.unit_for(name), [name])
+        return "".join(project.check(unit, [name]) for unit in project.units_for(name))
 
     return find
 
@@ -94,6 +97,16 @@ def test_a_template_is_checked_in_the_source_that_completes_it(findings):
     assert findings("include/read.inc", files) == ""
     assert "NullDereference" in findings("include/read.inc", {"include/read.inc": NULL_READ.replace("int", "int_t", 1)})
     assert findings("main.c", {}) == findings("include/list.h", {}) == ""
+
+
+@pytest.mark.parametrize("condition", ["ifdef", "ifndef"])
+def test_a_template_is_checked_for_each_instruction_set_that_it_tests(findings, condition):
+    files = dict.fromkeys(["main.c", "avx2.c"], '#include "read.inc"\n')
+    assert "NullDereference" in findings("read.inc", {**files, "read.inc": f"#{condition} __AVX2__\n{NULL_READ}#endif\n"})
+
+
+def test_a_header_is_checked_under_a_relative_name(findings):
+    assert "NullDereference" in findings("include/read.h", {"main.c": '#include "../include/./read.h"\n', "include/read.h": NULL_READ})
 
 
 def test_a_header_that_hides_another_outdates_the_cached_result(findings):
