@@ -4,6 +4,7 @@ if(CMAKE_VERSION VERSION_LESS 4.4) # CMake's own message does not say how to get
         "Without root, run: python3 -m venv env && . env/bin/activate && pip install cmake")
 endif()
 cmake_minimum_required(VERSION 4.4)
+include(cmake/st_find_compiler.cmake)
 project(spiraltorch VERSION 0.12.0 LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
 
 include(GNUInstallDirs)

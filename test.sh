@@ -64,6 +64,10 @@ if wanted peers; then peers=$(sh tools/get_python_peers.sh) || give_up "tests/re
 newest=
 if wanted newest; then newest=$(sh tools/get_newest_python.sh) || give_up "tests/requirements-newest.txt could not be installed."; fi
 if wanted windows; then PATH=$(sh tools/get_naga.sh):$PATH || give_up "naga could not be installed."; fi
+gcc_folder=
+if wanted asan tsan avx512 coverage && ${CC:-cc} --version | grep -q clang; then # they use GCC's runtimes, intrinsics or gcov
+    gcc_folder=$(sh tools/get_gcc.sh 16) || give_up "The parts asan, tsan, avx512 and coverage need GCC 16, or micromamba to install it."
+fi
 mkdir -p build
 sh tools/get_wgpu.sh "$ST_CACHE/wgpu" >/dev/null && { diff -r "$ST_CACHE/wgpu" build/wgpu >/dev/null 2>&1 || cp -R "$ST_CACHE/wgpu" build/; }
 with_python=$("$ST_PYTHON" -c 'import os, sysconfig; print(os.path.isfile(sysconfig.get_path("include") + "/Python.h"))')
@@ -105,15 +109,16 @@ if [ -z "$parts" ] || wanted $(echo "$parts" | sed -E 's/peers|asan|tsan|fuzz|ar
         "-DST_FETCH_WGPU=$([ -f build/wgpu/VERSION ] && echo ON)" "-DST_TEST_PEERS=$peers" \
         "-DST_BUILD_BENCH_PEERS=${peers:+ON}" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON" "-DST_TEST_NEWEST=$newest"
 fi
+if wanted fuzz; then run fuzz $strict; fi
+if wanted arm; then run aarch64 $strict; fi
+if wanted selection; then run selection $strict -DST_MPI=OFF; fi
+if wanted minimal; then run minimal $strict; fi
+[ -z "$gcc_folder" ] || export PATH="$gcc_folder:$PATH" CC="$gcc_folder/cc"
 [ "$labels" != ci ] || target=ci_tests isas=portable,native
 if wanted asan; then
     run asan -DST_MPI=OFF "-DST_ISAS=$isas" "-DST_TEST_PEERS=$peers" "-DST_BUILD_PYTHON=$with_python" "-DPython_EXECUTABLE=$ST_PYTHON"
 fi
 if wanted tsan; then run tsan -DST_MPI=OFF; fi
-if wanted fuzz; then run fuzz $strict; fi
-if wanted arm; then run aarch64 $strict; fi
-if wanted selection; then run selection $strict -DST_MPI=OFF; fi
-if wanted minimal; then run minimal $strict; fi
 if wanted avx512 && [ "$(uname -m)" = x86_64 ]; then run avx512 -DST_MPI=OFF; fi
 if wanted coverage; then
     run coverage -DST_MPI=OFF

@@ -38,7 +38,7 @@ find_cmake() {
 install_cmake() {
     python3 -m pip --version >/dev/null 2>&1 || need_packages python3-pip || return
     echo "Installing CMake from PyPI into $tools_cmake"
-    python3 -m pip install -q --disable-pip-version-check --root-user-action ignore --upgrade --only-binary :all: \
+    PIP_ROOT_USER_ACTION=ignore python3 -m pip install -q --disable-pip-version-check --upgrade --only-binary :all: \
         --target "$tools_cmake" 'cmake>=4.4,<5'
 }
 
@@ -87,7 +87,7 @@ need_build_tools() {
         tools_status=1
     fi
     case $(command -v cmake) in
-    "$tools_cmake"/*) echo "To run this CMake yourself: export PATH=\"$tools_cmake/cmake/data/bin:\$PATH\"${CC:+ CC=\"$CC\"}" ;;
+    "$tools_cmake"/*) echo "To run this CMake yourself: export PATH=\"$tools_cmake/cmake/data/bin:\$PATH\"" ;;
     esac
     warn_of_earlier_tools
     return "$tools_status"

@@ -33,9 +33,10 @@ class Work(NamedTuple):
 def compile_model(build: Path, program: Path, arguments: Sequence[str | Path]) -> Path:
     """Compile sources that include the model, and link them with the static library of a build."""
     cache = (build / "CMakeCache.txt").read_text(encoding="utf-8").splitlines()
-    source = next(line.partition("=")[2] for line in cache if line.startswith("CMAKE_HOME_DIRECTORY:"))
+    source, compiler = (next(line.partition("=")[2] for line in cache if line.startswith(name))
+                        for name in ("CMAKE_HOME_DIRECTORY:", "CMAKE_C_COMPILER:"))
     optional = [f"-l{name}" for name in ("jansson", "hiredis") if f"{name.upper()}_FOUND:INTERNAL=1" in cache]
-    subprocess.run(["cc", "-O2", *arguments, f"-I{source}/include", build / "libspiraltorch.a",
+    subprocess.run([compiler, "-std=gnu23", "-O2", *arguments, f"-I{source}/include", build / "libspiraltorch.a",
                     *optional, "-lm", "-lpthread", "-ldl", "-Wl,-S,--wrap=st_pool_run,--wrap=st_pool_run_stoppable", "-o", program],
                    check=True)
     return program

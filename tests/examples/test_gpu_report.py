@@ -21,7 +21,7 @@ def test_the_cells_report_on_a_cuda_device(tmp_path) -> None:
     code = "\n".join("".join(cell["source"]) for cell in cells)
     changes = {
         "SOURCE = ''": "SOURCE = 'built'",  # as the documentation workflow does
-        r"assert install\(.*": "",  # the build is on the path
+        r"assert run\('pip'.*\n.*\nassert install\(.*": "",  # the build is on the path
         "'--gpu-report'": "'version'",  # tests/torch_cuda has its tests, since it needs PyTorch's runtime
         r"OPTIONS = .*": "OPTIONS = ['--only', 'subnormal/copy']",
         r"SHAPES = .*": "SHAPES = [(300, 9)]",
@@ -39,7 +39,7 @@ def test_the_cells_report_on_a_cuda_device(tmp_path) -> None:
 
 def test_the_first_cell_shows_that_it_is_still_building(monkeypatch) -> None:
     cells = json.loads((ROOT / "examples/gpu_report.ipynb").read_text(encoding="utf-8"))["cells"]
-    definitions = "".join(cells[0]["source"]).partition("assert install(")[0]
+    definitions = "".join(cells[0]["source"]).partition("assert run('pip'")[0]
     printed = []
     names = {"input": str, "print": lambda text, **_: printed.append(text)}
     exec(definitions, names)

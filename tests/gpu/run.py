@@ -4,8 +4,9 @@
 
 It times nothing; bench/gpu does that. The exit status is 0 only if every part passed.
 
-Building needs a C compiler and CMake, and the tensors' tests need cmocka, pytest and NumPy. CUDA needs NVRTC (PyPI: nvidia-cuda-nvrtc),
-and HIP needs ROCm. For wgpu and mps, tools/get_wgpu.sh downloads wgpu-native, unless ST_WGPU_LIBRARY and ST_WGPU_INCLUDE name a copy.
+Building needs GCC 16 or Clang 22, and CMake 4.4; --prebuilt takes programs from another machine instead.
+The tensors' tests need cmocka, pytest and NumPy. CUDA needs NVRTC (PyPI: nvidia-cuda-nvrtc), and HIP needs ROCm.
+For wgpu and mps, tools/get_wgpu.sh downloads wgpu-native, unless ST_WGPU_LIBRARY and ST_WGPU_INCLUDE name a copy.
 With --quick, ST_CUDA_LIBRARY and ST_NVRTC_LIBRARY may name the emulator of tests/simt.
 """
 

@@ -64,8 +64,8 @@ def test_it_installs_cmake_without_root(tmp_path):
 
 
 @pytest.mark.parametrize(("changes", "message"), [
-    ({"cc": None}, "apt-get install clang-22"), ({"cc": "exit 1"}, "GCC 16 or Clang 22 is required"), ({"ninja": None}, "Ninja is required"),
-    ({"cmake": None}, "CMake 4.4 or later is required, but the PATH has none"),
+    ({"cc": None}, "apt-get install clang-22"), ({"cc": "exit 1"}, "GCC 16 or Clang 22 is required"),
+    ({"ninja": None}, "Ninja is required"), ({"cmake": None}, "CMake 4.4 or later is required, but the PATH has none"),
     ({"cmake": OLD_CMAKE}, "the PATH has 4.3.2. Without root, run: python3 -m venv env")])
 def test_it_names_the_missing_tool(tmp_path, changes, message):
     printed, calls = quickstart(tmp_path, **changes)

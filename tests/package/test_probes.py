@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """The build asks the compiler: it goes on without a library that is installed but unusable, and judges a compiler in one sentence."""
 import os
+import shutil
 import subprocess
 import sys
 
@@ -66,6 +67,19 @@ def test_only_an_old_compiler_is_refused(tmp_path, macros, is_refused):
                           capture_output=True, text=True, timeout=900, check=False)
     said = " ".join(done.stderr.split())
     assert (done.returncode != 0) == is_refused == ("is too old: set CC to GCC 16" in said) == ("Without root" in said)
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="elsewhere, CMake's own choice holds")
+@pytest.mark.parametrize("named", ["", "cc"])
+def test_an_old_default_compiler_is_passed_over_unless_it_is_named(tmp_path, named):
+    (tmp_path / "bin").mkdir()
+    for name, macros in {"cc": "-U__GNUC__ -U__clang__ -D__GNUC__=15", "clang-22": ""}.items():
+        (tmp_path / "bin" / name).write_text(f'#!/bin/sh\nexec {shutil.which(CC)} {macros} "$@"\n', encoding="utf-8")
+        (tmp_path / "bin" / name).chmod(0o755)
+    (tmp_path / "CMakeLists.txt").write_text(f'cmake_minimum_required(VERSION 4.4)\ninclude("{ROOT}/cmake/st_find_compiler.cmake")\n'
+                                             'project(p C)\nmessage(STATUS "chose ${CMAKE_C_COMPILER}.")\n', encoding="utf-8")
+    printed = run(["cmake", "-G", "Ninja", "-B", "build"], tmp_path, CC=named, PATH=f"{tmp_path}/bin:{os.environ['PATH']}")
+    assert "chose /" in printed and (f"chose {tmp_path}/bin/cc." in printed) == bool(named)
 
 
 def test_an_old_cmake_is_told_how_to_get_a_newer_one(tmp_path):

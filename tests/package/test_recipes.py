@@ -155,7 +155,8 @@ def test_the_steps_of_a_container(shell, tmp_path):
             origin = stages[option[0].removeprefix("--from=")] / origin.removeprefix("/app/") if option else context / origin
             subprocess.run(["cp", "-a", origin, app / target], check=True)
         elif instruction == "RUN":
-            shell(text, app, checkout="./source")
+            if not text.startswith("apt-get"):  # this system has a compiler
+                shell(text, app, checkout="./source")
         else:
             assert (instruction, text) == ("WORKDIR", "/app")
     assert steps[-1][0] == "CMD" and sorted(path.name for path in app.iterdir()) == ["env", "main.py"]

@@ -100,7 +100,7 @@ INLINE real sum_of_lanes(const st_dtype dtype, vector x) {
     sum = parts[0];
     UNROLLED for (size_t i = 1; i < LANES / 4; i++) sum = dtype == ST_F64 ? (quad)((pair)sum + (pair)parts[i]) : sum + parts[i];
     if (dtype == ST_F64) return (real){.f64 = ((pair)sum)[0] + ((pair)sum)[1]};
-    sum += SHUFFLE_LANES(sum, sum, 2, 3, 2, 3);
+    sum += __builtin_shufflevector(sum, sum, 2, 3, 2, 3);
     return (real){.f32 = sum[0] + sum[1]};
 }
 

@@ -16,7 +16,7 @@ enum { LANES = 64, STEP = 16, COLUMNS = 16 };
 /* What a candidate v is to an anchor u. With d for the distance: */
 typedef struct relation {
     float distance[LANES];
-    float pull[LANES];        /* the derivative of d by v is pull (v - u) + push v, */
+    float pull[LANES]; /* the derivative of d by v is pull (v - u) + push v, */
     float push[LANES];
     float push_anchor[LANES]; /* and that by u is pull (u - v) + push_anchor u */
 } relation;
@@ -33,14 +33,7 @@ static float gap_of(const st_ranking_points *points, double square) {
     return (float)(gap > points->least_gap ? gap : points->least_gap);
 }
 
-/* Compilers agree on what this does, not on its name: GCC has clang's from version 12 on. */
 typedef float four __attribute__((vector_size(16)));
-#ifdef __clang__
-#define PICK(a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__)
-#else
-typedef int32_t four_places __attribute__((vector_size(16)));
-#define PICK(a, b, ...) __builtin_shuffle(a, b, (four_places){__VA_ARGS__})
-#endif
 
 /* Four elements from `column` on of four points, turned into four lanes of four columns. */
 static void turn_four(const float *const *points, size_t column, float (*turned)[LANES], size_t lane) {
@@ -49,10 +42,11 @@ static void turn_four(const float *const *points, size_t column, float (*turned)
     memcpy(&b, points[1] + column, sizeof b);
     memcpy(&c, points[2] + column, sizeof c);
     memcpy(&d, points[3] + column, sizeof d);
-    const four ab = PICK(a, b, 0, 4, 1, 5), cd = PICK(c, d, 0, 4, 1, 5);
-    const four ab_later = PICK(a, b, 2, 6, 3, 7), cd_later = PICK(c, d, 2, 6, 3, 7);
-    const four columns[4] = {PICK(ab, cd, 0, 1, 4, 5), PICK(ab, cd, 2, 3, 6, 7), PICK(ab_later, cd_later, 0, 1, 4, 5),
-                             PICK(ab_later, cd_later, 2, 3, 6, 7)};
+    const four ab = __builtin_shufflevector(a, b, 0, 4, 1, 5), cd = __builtin_shufflevector(c, d, 0, 4, 1, 5);
+    const four ab_later = __builtin_shufflevector(a, b, 2, 6, 3, 7), cd_later = __builtin_shufflevector(c, d, 2, 6, 3, 7);
+    const four columns[4] = {__builtin_shufflevector(ab, cd, 0, 1, 4, 5), __builtin_shufflevector(ab, cd, 2, 3, 6, 7),
+                             __builtin_shufflevector(ab_later, cd_later, 0, 1, 4, 5),
+                             __builtin_shufflevector(ab_later, cd_later, 2, 3, 6, 7)};
     for (size_t k = 0; k < 4; k++) memcpy(&turned[column + k][lane], &columns[k], sizeof columns[k]);
 }
 
@@ -60,8 +54,7 @@ static void turn_four(const float *const *points, size_t column, float (*turned)
  * The lanes' candidates by column, up to COLUMNS columns from `from` on. Lanes without one repeat the last. Four columns are
  * taken at a time, the last four perhaps overlapping those before.
  */
-static size_t turn(const st_ranking_points *points, const int64_t *rows, size_t count, size_t lanes, size_t from,
-                   float (*turned)[LANES]) {
+static size_t turn(const st_ranking_points *points, const int64_t *rows, size_t count, size_t lanes, size_t from, float (*turned)[LANES]) {
     const size_t width = points->cols - from < COLUMNS ? points->cols - from : COLUMNS;
     const float *starts[LANES];
     for (size_t l = 0; l < count; l++) starts[l] = points->data + (size_t)rows[l] * points->stride + from;
@@ -135,8 +128,8 @@ static void relate(const st_ranking_points *points, const float *anchor, float a
 }
 
 /* Writes a list's gradients by some candidates, each distance weighing `weights`, and adds to the anchor's. */
-static void write_gradients(const st_ranking_points *points, const float *anchor, const int64_t *rows, size_t count,
-                            const relation *to, const float *weights, float *restrict gradients, float *restrict of_anchor) {
+static void write_gradients(const st_ranking_points *points, const float *anchor, const int64_t *rows, size_t count, const relation *to,
+                            const float *weights, float *restrict gradients, float *restrict of_anchor) {
     const size_t cols = points->cols;
     float pushed = 0;
     for (size_t l = 0; l < count; l++) {
@@ -205,8 +198,7 @@ static float grade(const st_ranking_points *points, const int64_t *rows, size_t 
     for (size_t done = 0; done < positives; done += LANES) {
         const size_t here = positives - done < LANES ? positives - done : LANES;
         relate(points, anchor, anchor_gap, rows + 1 + done, here, &to);
-        for (size_t l = 0; l < here; l++)
-            weights[l] = share * (float)(sum / ((double)st_exp(near - to.distance[l]) + sum));
+        for (size_t l = 0; l < here; l++) weights[l] = share * (float)(sum / ((double)st_exp(near - to.distance[l]) + sum));
         for (size_t l = 0; l < here && importance != NULL; l++) weights[l] *= importance[done + l];
         write_gradients(points, anchor, rows + 1 + done, here, &to, weights, of_positives + done * cols, gradients);
     }

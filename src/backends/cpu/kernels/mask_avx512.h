@@ -8,7 +8,8 @@
 #include "base/x86_intrinsics.h"
 
 /*
- * By hand, because GCC 12 can spill a byte mask and read four bytes of it back for the count (seen with ThreadSanitizer).
+ * By hand, because GCC can spill a byte mask and read four bytes of it back for the count. That was seen with GCC 12 and ThreadSanitizer.
+ * Before removing this, run that sanitizer on a CPU with AVX-512, also with the GCC 14 of the source bundle.
  */
 static inline uint64_t st_mask_bits(__mmask16 mask) {
 #if defined(ST_EMULATED_AVX512)
