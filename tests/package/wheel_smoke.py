@@ -9,6 +9,7 @@ Prints one line about what ran; any difference is an AssertionError.
 import array
 import math
 import os
+import pickle
 import platform
 import random
 import struct
@@ -62,6 +63,8 @@ def main():
                     for largest in (True, False):
                         check(chance, code, cols, k, largest)
                         cases += 1
+    # Pickling passes bytes by a format with "#", which Python 3.11 and 3.12 accept only from the right functions of the stable ABI.
+    assert pickle.loads(pickle.dumps(st.topk(array.array("f", [1, 2]), 1).values)).tolist() == [2]
     for header in ("spiraltorch_python.h", "spiraltorch/rank.h"):
         assert os.path.isfile(os.path.join(st.get_include(), header)), header
     features = st._engine.features()
