@@ -12,10 +12,9 @@ import pytest
 from project_paths import CACHE, ROOT
 
 BUILD, PROGRAM, PYTHON = (Path(os.environ[name]) for name in ("ST_TEST_WINDOWS_BUILD", "ST_TEST_WINDOWS", "ST_WINDOWS_PYTHON"))
-OLD_NUMPY = ["numpy==1.26.4"]  # whose integers have 32 bits
-PINNED = (ROOT / "tests/requirements.txt").read_text(encoding="utf-8")
-# pip download takes the markers of this system, and so would miss colorama.
-CURRENT = [*re.findall(r"(?m)^(?:numpy|pytest)==\S+", PINNED), "colorama==0.4.6"]
+PINNED = (ROOT / "tests/requirements-quick.txt").read_text(encoding="utf-8")
+# The pins for Python 3.11. pip download takes the markers of this system, and so would miss colorama.
+PACKAGES = re.findall(r"(?m)^(?:numpy==\S+(?= ; python_full_version < '3.12')|(?:pytest|colorama)==\S+)", PINNED)
 KERNEL_TESTS = sorted({path.stem for path in (ROOT / "tests/kernel").glob("test_*.c")} - {"test_huge_rows"})
 
 WITH_NUMPY = """
@@ -37,20 +36,12 @@ assert subprocess.run(command, input=open("x.npy", "rb").read()).returncode == 0
 assert subprocess.run(command + ["missing.npy"]).returncode == 1
 """
 
+# C's long has 32 bits here.
 DTYPES_OF_INTEGERS = """
-import array, collections, numpy as np, spiraltorch as st
-assert np.dtype(int) == np.int32
-collate = st.utils.data.default_collate
+import array, spiraltorch as st
 seconds = next(iter(st.utils.data.DataLoader([1_700_000_000, 1_700_000_001], batch_size=2)))
 assert (seconds * 1000).tolist() == [1_700_000_000_000, 1_700_000_001_000]
-for make in (st.tensor, st.as_tensor, collate):
-    for data in ([1, 2], (1, 2), [1, np.int16(2)], [True, 2], range(2)):
-        assert make(data).dtype == st.int64, (make, data)
-    for data in ([np.int32(1), np.int32(2)], [np.int_(1)], [np.arange(2)]):
-        assert make(data).dtype == st.int32, (make, data)
-for data in (1, [[1], [2]], collections.deque([1]), [range(2)], [np.arange(2), [1, 2]]):
-    assert st.tensor(data).dtype == st.int64, data
-assert st.tensor(array.array("l", [1])).dtype == st.int32
+assert st.tensor([1, 2]).dtype == st.int64 and st.tensor(array.array("l", [1])).dtype == st.int32
 """
 
 # A refresh that read the whole file again would see the first vector change.
@@ -122,13 +113,14 @@ def run_all(windows, *commands):
         assert status == 0, (words, out, err)
 
 
-def install_wheel(windows, packages=OLD_NUMPY):
-    """Returns the interpreter of a new virtual environment that has the wheel and the packages."""
+def install_wheel(windows):
+    """Returns the interpreter of a new virtual environment that has the wheel, NumPy and pytest."""
     if not PYTHON.is_file():
         pytest.skip("no Python for Windows: set ST_WINDOWS_PYTHON, or install micromamba")
+    use_condas_c_library(windows)  # NumPy needs its complex functions
     wheels = CACHE / "windows-wheels"
     got = subprocess.run([sys.executable, "-m", "pip", "download", "-q", "--platform", "win_amd64", "--python-version", "3.11",
-                          "--only-binary", ":all:", "-d", wheels, *packages], capture_output=True, timeout=900, check=False)
+                          "--only-binary", ":all:", "-d", wheels, *PACKAGES], capture_output=True, timeout=900, check=False)
     if got.returncode != 0:
         pytest.skip("NumPy for Windows cannot be installed from PyPI")
     windows.env["WINEPATH"] = str(PYTHON.parent / "Library/bin")  # where conda keeps OpenSSL and zlib
@@ -136,7 +128,7 @@ def install_wheel(windows, packages=OLD_NUMPY):
     pip = next(PYTHON.parent.glob("Lib/ensurepip/_bundled/pip-*.whl")) / "pip"  # unpacking it would take most of the time
     run_all(windows, (PYTHON, ["-m", "venv", "--without-pip", "Jörg"]),
             (python, [f"Z:{pip}", "install", "-q", "--no-compile", "--no-index", "-f", f"Z:{PROGRAM.parent}", "-f", f"Z:{wheels}",
-                      "spiraltorch-c", *packages]))
+                      "spiraltorch-c", *PACKAGES]))
     return python
 
 
@@ -148,8 +140,7 @@ def test_the_wheel(windows):
 
 
 def test_the_wheel_passes_the_tests_of_selection_search_and_tensors(windows):
-    use_condas_c_library(windows)  # for NumPy 2
-    python = install_wheel(windows, CURRENT)
+    python = install_wheel(windows)
     status, out, err = windows(f"Z:{ROOT}/tests/package/try_installed.py", "tests/python/search", "tests/python/tensor", program=python)
     assert status == 0, out.decode(errors="replace")[-9000:] + err
 

@@ -14,7 +14,7 @@
 The gradient of an element that was selected is that of its place in the output; of all others it is 0. Higher
 derivatives follow, and so do those of forward mode and of torch.func: ``jvp``, ``grad``, ``hessian``, and ``vmap`` of them.
 Eager calls go straight to the engine. Others use the operator ``spiraltorch::select``, so that whatever records calls keeps it:
-``torch.jit.trace``, ``make_fx``, ``torch.fx``, and from PyTorch 2.4 on ``torch.compile(fullgraph=True)``. What
+``torch.jit.trace``, ``make_fx``, ``torch.fx`` and ``torch.compile(fullgraph=True)``. What
 ``spiraltorch.topk`` and its like are given while PyTorch records, they pass on to this operator.
 """
 import operator
@@ -24,9 +24,12 @@ import torch
 from torch.utils._python_dispatch import _get_current_dispatch_mode_stack
 
 from . import _engine as st
+from ._core.supported_versions import require_supported as _require_supported
 
 if typing.TYPE_CHECKING:
     from ._engine import _Lengths, _NanChoice, _NanRule
+
+_require_supported("torch")
 
 __all__ = ["midk", "rank_window", "topk"]
 
@@ -71,7 +74,7 @@ def _check_tensor(x: typing.Any, other: str) -> None:
 
 
 def _integer(value: typing.Any, name: str) -> typing.Any:
-    if isinstance(value, (int, getattr(torch, "SymInt", int))) or _is_stand_in(value):
+    if isinstance(value, (int, torch.SymInt)) or _is_stand_in(value):
         return value
     try:
         return operator.index(value)
@@ -104,7 +107,7 @@ def _row_axis(x: typing.Any, dim: typing.Any) -> typing.Any:
 
 
 _MAX_INDEXED = 128  # the backward pass of index_select has a cost for each index
-_is_compiling = getattr(getattr(torch, "compiler", None), "is_compiling", lambda: False)
+_is_compiling = torch.compiler.is_compiling
 
 
 def _is_eager(x: typing.Any, lengths: typing.Any) -> bool:
@@ -153,7 +156,7 @@ def _middle(x: typing.Any, k: int, dim: typing.Optional[int], sorted: bool, nan:
     # Each row has its own middle. In a sorted row, the elements beyond its length come last, with the index -1.
     values, indices = _window(x, 0, n, dim, False, True, nan, lengths)
     counts = (indices >= 0).sum(dim, keepdim=True).movedim(dim, -1)
-    steps = counts.new_ones(k).cumsum(0) - 1  # arange cannot take a traced device in PyTorch 1
+    steps = counts.new_ones(k).cumsum(0) - 1  # arange would fix the device in a trace
     ranks = ((counts - k).clamp(min=0) // 2 + steps).movedim(-1, dim)
     if not sorted:
         chosen = indices.gather(dim, ranks)
@@ -204,32 +207,23 @@ def _fake(x: torch.Tensor, lo: int, hi: int, dim: int, *_: typing.Any) -> typing
     return x.new_empty(shape), x.new_empty(shape, dtype=torch.int64)
 
 
-if hasattr(torch.library, "custom_op"):
-    _select = torch.library.custom_op("spiraltorch::select", _forward, mutates_args=())
-    _select.register_fake(_fake)
+def _batched(info: typing.Any, batched: typing.Tuple[typing.Any, ...], x: torch.Tensor, lo: int, hi: int, dim: int, descending: bool,
+             sorted: bool, nan: str, lengths: typing.Optional[torch.Tensor]) -> typing.Any:
+    """All rows of vmap in one call: the batch becomes the first axis."""
+    x = x.expand(info.batch_size, *x.shape) if batched[0] is None else x.movedim(batched[0], 0)
+    if not 1 - x.dim() <= dim < x.dim() - 1:
+        raise ValueError(f"dim: {dim} is not an axis of x, which has {x.dim() - 1}")
+    dim = dim % (x.dim() - 1) + 1
+    if lengths is not None:
+        lengths = lengths.expand(info.batch_size, *lengths.shape) if batched[7] is None else lengths.movedim(batched[7], 0)
+        lengths = lengths.reshape(x.shape[:dim] + x.shape[dim + 1:])
+    return _select(x, lo, hi, dim, descending, sorted, nan, lengths), (0, 0)
 
-    def _batched(info: typing.Any, batched: typing.Tuple[typing.Any, ...], x: torch.Tensor, lo: int, hi: int, dim: int, descending: bool,
-                 sorted: bool, nan: str, lengths: typing.Optional[torch.Tensor]) -> typing.Any:
-        """All rows of vmap in one call: the batch becomes the first axis."""
-        x = x.expand(info.batch_size, *x.shape) if batched[0] is None else x.movedim(batched[0], 0)
-        if not 1 - x.dim() <= dim < x.dim() - 1:
-            raise ValueError(f"dim: {dim} is not an axis of x, which has {x.dim() - 1}")
-        dim = dim % (x.dim() - 1) + 1
-        if lengths is not None:
-            lengths = lengths.expand(info.batch_size, *lengths.shape) if batched[7] is None else lengths.movedim(batched[7], 0)
-            lengths = lengths.reshape(x.shape[:dim] + x.shape[dim + 1:])
-        return _select(x, lo, hi, dim, descending, sorted, nan, lengths), (0, 0)
 
-    if hasattr(_select, "register_vmap"):  # from 2.5 on; else it is called for each row
-        _select.register_vmap(_batched)
-    _library = torch.library.Library("spiraltorch", "FRAGMENT")
-    _followed = ["AutogradCPU", "AutogradCUDA", "AutogradMeta"]  # custom_op has a rule for gradients alone at the key of all devices
-else:
-    _library = torch.library.Library("spiraltorch", "DEF")
-    _library.define("select(Tensor x, int lo, int hi, int dim, bool descending, bool sorted, str nan, Tensor? lengths) -> (Tensor, Tensor)")
-    _library.impl("select", _fake, "Meta")
-    _select = torch.ops.spiraltorch.select
-    _followed = ["Autograd"]
+_select = torch.library.custom_op("spiraltorch::select", _forward, mutates_args=())
+_select.register_fake(_fake)
+_select.register_vmap(_batched)
+_library = torch.library.Library("spiraltorch", "FRAGMENT")
 _library.impl("select", _forward, "CPU")  # custom_op's own kernel takes longer to check the results than a GPU call takes
 _library.impl("select", _forward, "CUDA")
 
@@ -243,21 +237,13 @@ def _forward_level() -> int:
 
 def _is_transformed() -> bool:
     """Whether forward mode or torch.func is at work."""
-    functorch = torch._C._functorch
-    if _forward_level() >= 0:
-        return True
-    if hasattr(functorch, "peek_interpreter_stack"):
-        return functorch.peek_interpreter_stack() is not None
-    return bool(functorch.are_transforms_active())
+    return _forward_level() >= 0 or torch._C._functorch.peek_interpreter_stack() is not None
 
 
 def _below(*arguments: typing.Any) -> typing.Any:
     """The selection without its derivatives."""
-    below = torch._C._AutoDispatchBelowAutograd()  # as long as it lives: older ones are no context managers
-    try:
+    with torch._C._AutoDispatchBelowAutograd():
         values, indices = _select(*arguments)
-    finally:
-        del below
     return values, indices
 
 
@@ -317,8 +303,5 @@ def _follow_if_needed(keys: typing.Any, x: torch.Tensor, lo: int, hi: int, dim: 
     return _follow(x, lo, hi, dim, descending, sorted, nan, lengths)
 
 
-for _key in _followed:
-    if hasattr(torch.library, "custom_op") and hasattr(torch._C.DispatchKeySet, "raw_repr"):
-        _library.impl("select", _follow_if_needed, _key, with_keyset=True)
-    else:
-        _library.impl("select", _follow, _key)
+for _key in ("AutogradCPU", "AutogradCUDA", "AutogradMeta"):  # custom_op has a rule for gradients alone at the key of all devices
+    _library.impl("select", _follow_if_needed, _key, with_keyset=True)

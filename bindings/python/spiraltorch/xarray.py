@@ -8,7 +8,6 @@
 """
 from __future__ import annotations
 
-import functools
 import importlib
 import inspect
 from typing import TYPE_CHECKING, Any
@@ -17,11 +16,13 @@ import numpy as np
 
 from . import _engine
 from ._core import units
+from ._core.supported_versions import require_supported
 
 if TYPE_CHECKING:
     from ._core.dtypes import ArrayLike
 
 xr: Any = importlib.import_module("xarray")
+require_supported("xarray")
 _indexing: Any = importlib.import_module("xarray.core.indexing")
 
 __all__ = ["median", "quantile", "topk"]
@@ -29,9 +30,9 @@ __all__ = ["median", "quantile", "topk"]
 # Beyond these limits, converting a whole array to float64 is faster than interpolating in a second step.
 _MIN_UNCONVERTED, _MIN_LENGTH, _MAX_QUANTILES = 20_000, 200, 4
 
-# xarray's private constructors are many times faster than its public interface, which serves the versions that lack them.
+# xarray's private constructors are many times faster than its public interface, which serves any later version that lacks them.
 _HAS_FAST_PATHS = (
-    all(hasattr(xr.DataArray, name) for name in ("_coords", "_indexes", "_replace", "_replace_maybe_drop_dims", "set_xindex"))
+    all(hasattr(xr.DataArray, name) for name in ("_coords", "_indexes", "_replace", "_replace_maybe_drop_dims"))
     and all("fastpath" in inspect.signature(cls.__init__).parameters for cls in (xr.DataArray, xr.Variable)))
 
 
@@ -62,10 +63,7 @@ def _variable(dims: Any, data: Any, attrs: Any = None, encoding: Any = None) -> 
 def _validated(array: Any, variable: Any, remaining: Any, keeps_scalars: bool) -> Any:
     """Return a DataArray with the name of array and its coordinates along the remaining dimensions, using xarray's public interface."""
     dropped = [name for name, each in array.coords.items() if set(each.dims) - set(remaining) or not (keeps_scalars or each.ndim)]
-    key = object()  # older xarray's constructor would rebuild the indexes with other dtypes, but a Dataset keeps them
-    result = array.drop_vars(dropped).coords.to_dataset().assign({key: variable})[key]
-    result.name = array.name
-    return result
+    return type(array)(variable, array.drop_vars(dropped).coords, name=array.name)
 
 
 def _labeled(array: Any, variable: Any, added: dict[Any, Any], keeps_scalars: bool = True) -> Any:
@@ -76,12 +74,6 @@ def _labeled(array: Any, variable: Any, added: dict[Any, Any], keeps_scalars: bo
     coordinates = {name: each.copy(deep=False) for name, each in kept._coords.items() if keeps_scalars or each.ndim > 0}
     indexes = {name: each for name, each in kept._indexes.items() if name in coordinates}
     return type(array)(variable, coordinates | added, name=array.name, indexes=indexes, fastpath=True)
-
-
-@functools.cache
-def _keeps_attrs(_option: object) -> bool:
-    """Return whether reductions keep attributes under the current option. Its default depends on the version of xarray."""
-    return bool(xr.Variable("x", [0], {"name": 0}).reduce(np.sum).attrs)
 
 
 def _float64_quantiles(library: Any, data: Any, q: Any, axes: Any, method: str, nan: str) -> Any:
@@ -116,7 +108,7 @@ def _reduced(array: Any, q: float | list[float], dim: Any, method: str, skipna: 
         found = library.quantile(data, q, axes, method=method, nan=nan)
     found = units.with_unit(found, unit)
     if keep_attrs is None and variable.attrs:
-        keep_attrs = _keeps_attrs(xr.get_options()["keep_attrs"])
+        keep_attrs = xr.get_options()["keep_attrs"] is not False
     return _variable(["quantile", *dims] if isinstance(q, list) else dims, found, variable.attrs if keep_attrs else None)
 
 

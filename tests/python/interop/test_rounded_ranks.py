@@ -17,7 +17,6 @@ QUANTILES = [0.999, 0.9985, 0.29, 0.573, 0.001, 0.0, 1.0]
 @pytest.mark.torch
 @pytest.mark.parametrize("method", METHODS)
 def test_the_quantile_kernel_has_the_ranks_of_pytorch(method):
-    """Calls the kernel directly, because the oldest PyTorch cannot be patched, but has the float32 ranks of version 2.9."""
     torch = pytest.importorskip("torch")
     from spiraltorch._accelerate import torch_patch
 
@@ -32,7 +31,6 @@ def test_the_quantile_kernel_has_the_ranks_of_pytorch(method):
 @pytest.mark.parametrize("q", [50, 50.0, [10, 30, 50]])
 @pytest.mark.parametrize("method", [*METHODS, "closest_observation", "inverted_cdf", "averaged_inverted_cdf"])
 def test_a_rank_between_two_elements_is_rounded_as_by_the_installed_numpy(method, q):
-    """Old versions round closest_observation the other way."""
     for count in range(3, 8):
         a = np.arange(float(count))
         np.testing.assert_allclose(st.numpy.percentile(a, q, method=method), np.percentile(a, q, method=method))
@@ -42,7 +40,7 @@ def test_a_rank_between_two_elements_is_rounded_as_by_the_installed_numpy(method
 def replace_nanquantile(monkeypatch):
     """Make a function stand for the installed NumPy's."""
     def forget():
-        for each in (quantile_rules.model, quantile_rules.rank_dtype):
+        for each in (quantile_rules.model, quantile_rules.has_same_ranks):
             each.cache_clear()
         st.numpy._FUNCTIONS["nanquantile"].rules.clear()
 
@@ -52,21 +50,13 @@ def replace_nanquantile(monkeypatch):
 
 
 @pytest.mark.parametrize("method", METHODS)
-def test_a_numpy_that_rounds_q_to_the_dtype_is_matched(method, replace_nanquantile):
-    """NumPy 2.0 to 2.3 do that to a Python float. In every version, a float32 array q has the same effect."""
+def test_a_numpy_that_rounds_q_to_the_dtype_gets_the_call(method, replace_nanquantile):
     def rounding(a, q, *args, **kwargs):
         return np.nanquantile(a, np.array([q], a.dtype), *args, **kwargs)[0].astype(a.dtype)
 
     replace_nanquantile(rounding)
-    for q in QUANTILES:
-        a = np.tile(np.arange(1001) - round(q * 1000), (3, 1)).astype("f4")
-        a[1, :2] = np.nan
-        for args in ((a[0], q, None), (a, q, 1)):
-            found = numpy_functions.Function("nanquantile").answer(*args, None, method, False)
-            np.testing.assert_array_equal(found, rounding(*args, method=method), strict=True)
-    a = (np.arange(4100) - 2050).astype("f2")  # float16 rounds this count too
     with pytest.raises(Declined):
-        numpy_functions.Function("nanquantile").answer(a, 0.5, None, None, method, False)
+        numpy_functions.Function("nanquantile").answer(np.arange(1001, dtype="f4"), 0.999, None, None, method, False)
 
 
 def test_a_numpy_with_unknown_ranks_gets_the_call(replace_nanquantile):

@@ -157,7 +157,7 @@ def test_durations_that_numpy_would_wrap_are_rejected():
 
 
 def test_arrow_types_that_are_decoded():
-    pa = need("pyarrow", minversion="19")
+    pa = need("pyarrow")
     prices = [decimal.Decimal("0.10"), None, decimal.Decimal("-7.25")]
     for kind in (pa.decimal32(5, 2), pa.decimal64(12, 2), pa.decimal128(38, 2), pa.decimal128(38, 30), pa.decimal256(60, 40)):
         assert st.topk(pa.array(prices, kind), 2, nan="last").values.tolist() == [0.1, -7.25]
@@ -176,7 +176,7 @@ def test_arrow_types_that_are_decoded():
 
 
 def test_arrow_types_that_are_rejected():
-    pa = need("pyarrow", minversion="19")
+    pa = need("pyarrow")
     columns = {"'arrow.opaque'": pa.ExtensionArray.from_storage(pa.opaque(pa.int64(), "money", "vendor"), pa.array([1])),
                "'arrow.uuid'": pa.array([bytes(16)], pa.uuid()), "strings": pa.array(["a"]), "bytes": pa.array([b"a"]),
                "bool": pa.array([True]), "elements of bool": pa.array([1], pa.bool8()),
@@ -351,16 +351,6 @@ def test_errors_suggest_a_conversion_that_works():
     for function in (st.median, st.mad):
         with pytest.raises(TypeError, match=r"get_axis_num\('time'\)"):
             function(np.arange(5.0), "time")
-
-
-def test_pandas_converts_columns_of_a_pyarrow_without_an_export(monkeypatch):
-    pd, pa = need("pandas"), need("pyarrow")
-    x, keys = pd.Series(pd.arrays.ArrowExtensionArray(pa.array([3.0, 1, None, 5]))), pd.Series(list("abab"), dtype="string[pyarrow]")
-    for column in x, keys:
-        monkeypatch.setattr(type(column.array), "__arrow_array__", lambda self, type=None: object())
-    assert st.median(x, nan="omit", method="lower") == 3
-    found = st.median(x, by=keys, nan="omit", method="lower")
-    assert found.keys.tolist() == ["a", "b"] and found.values.tolist() == [3, 1]
 
 
 def test_companions_may_be_anything_that_numpy_converts():

@@ -106,7 +106,7 @@ def nullable_quantiles(array: Any, q: Any, method: Any, nan: Any) -> NDArray:
     """Return quantiles of a masked or Arrow-backed array, as those of numbers_of but without a copy."""
     storage, nulls = _storage_of(array)
     found = _engine.column_quantiles(storage, q, method, nan)
-    if found is None:  # such as an array of an old PyArrow
+    if found is None:  # the reader has declined the storage
         return np.asarray(_engine.quantile(numbers_of(array), q, method=method, nan=nan, device="cpu"))
     require(found[1] == len(array) - nulls, "a nullable column has NaN" if nan == "omit" else "the result is missing")
     require(not np.ma.isMaskedArray(found[0]), "float64 does not hold the integers")

@@ -22,17 +22,10 @@ def _columns(given: object, axes: int) -> list[typing.Any]:
 
 
 def numbers_of(given: typing.Any, view: typing.Any) -> typing.Any:
-    """Return NumPy's view of a table. Nullable numeric columns, which pandas 1 converts to objects, become numbers."""
+    """Return NumPy's view of a table, as float64 if the conversion has made float32 of integers."""
     if view.dtype == "float32" and view.ndim in (1, 2) and (types := _columns(given, view.ndim)) and all(map(_integers, types)):
         return view.astype("float64")  # polars makes float32 of small integers with nulls
-    columns = [getattr(column, "numpy_dtype", column) for column in _columns(given, view.ndim)] if view.dtype == object else []
-    if not columns or any(getattr(column, "kind", "O") not in "iuf" for column in columns):
-        return view
-    if given.isna().to_numpy().any():
-        return given.to_numpy(dtype="float64", na_value=float("nan"))
-    import numpy  # which made the view
-
-    return given.to_numpy(dtype=numpy.result_type(*columns))
+    return view
 
 
 def has_nullable_column(given: object, axes: int) -> bool:

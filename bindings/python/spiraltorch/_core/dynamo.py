@@ -22,11 +22,13 @@ def install_hook() -> None:
 
 
 def register_substitutes() -> None:
-    """Register the substitutes with the compiler. Before PyTorch 2.5 this does nothing, and each call causes a graph break."""
+    """Register the substitutes with the compiler."""
     import importlib
 
-    torch: typing.Any = importlib.import_module("torch")  # Any, because the type checker may see an older PyTorch that lacks these names
-    if not hasattr(getattr(torch, "compiler", None), "substitute_in_graph"):
+    from .supported_versions import objection_to_age
+
+    torch: typing.Any = importlib.import_module("torch")
+    if objection_to_age("torch"):  # an error would fail the program's own import of the compiler; each call causes a graph break instead
         return
     from .. import _engine
     from ..torch import _axis, _pass_on

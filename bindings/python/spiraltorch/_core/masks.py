@@ -35,7 +35,7 @@ def unmasked_array(data: Any, name: str, error: type[Exception] = TypeError) -> 
 
 
 def _with_wide_integers(array: Any, data: Any) -> Any:
-    """Return NumPy's array of `data`, but as int64 if Python integers made it int32, as they do in NumPy 1 on Windows."""
+    """Return NumPy's array of `data`, but as int64 if Python integers made it int32, as they do in a 32-bit Python."""
     return array.astype("int64") if array.dtype.char == "l" and array.itemsize == 4 and _has_python_integer(data) else array
 
 

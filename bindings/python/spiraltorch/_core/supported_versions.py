@@ -20,8 +20,11 @@ MINIMUMS: dict[str, Version] = {
     "jax": (0, 9),
     "numbagg": (0, 9),
     "polars": (1, 37),
+    "pyarrow": (23, 0),
     "pyspark": (4, 0),
     "skimage": (0, 26),
+    "tokenizers": (0, 22),
+    "xarray": (2026, 1),
 }
 
 

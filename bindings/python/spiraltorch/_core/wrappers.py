@@ -12,6 +12,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from . import units
+from .supported_versions import require_supported
 
 
 class Contents(NamedTuple):
@@ -32,7 +33,8 @@ def _way_in(cls: type) -> str | None:
     if "xarray" in packages:
         return "data" if hasattr(cls, "data") else None
     if "pandas" in packages:
-        if cls.__name__ in ("NumpyExtensionArray", "PandasArray"):  # its names from pandas 2.1 on, and before
+        require_supported("pandas")
+        if cls.__name__ == "NumpyExtensionArray":
             return "_ndarray"
         return "values" if hasattr(cls, "values") and not hasattr(cls, "columns") else None
     if hasattr(cls, "magnitude"):

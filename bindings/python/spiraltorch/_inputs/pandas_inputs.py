@@ -7,11 +7,14 @@ from typing import Any
 import numpy as np
 
 from .._core import units, wrappers
+from .._core.supported_versions import objection_to_age, require_supported
 from . import arrow, arrow_inputs, kinds
 from .base import Input, NDArray
 from .columns import are_below
 from .tables import Table
 from .viewed import converted
+
+require_supported("pandas")
 
 _CASTS = {"period": "{name}.dt.to_timestamp()", "interval": "{name}.array.mid"}
 _MASKED = ("FloatingArray", "IntegerArray", "BooleanArray")
@@ -83,9 +86,9 @@ def read(x: Any, name: str) -> Input:
         return _DataFrame(x, name)
     data: Input = _Column(x, name)
     storage: Any = None if isinstance(x.dtype, np.dtype) else getattr(x, "array", x)
-    is_arrow_backed = type(storage).__name__.startswith("Arrow") and hasattr(storage, "__arrow_array__")
-    if is_arrow_backed and kinds.exports_arrow(type(column := storage.__arrow_array__())):  # pandas converts those of an old PyArrow
-        data.arrow = arrow.import_chunks(column, name)
+    if type(storage).__name__.startswith("Arrow") and hasattr(storage, "__arrow_array__"):
+        require_supported("pyarrow")
+        data.arrow = arrow.import_chunks(storage.__arrow_array__(), name)
         if data.arrow[0].format not in ("u", "U", "vu"):  # only pandas can give strings values
             data = arrow_inputs.ArrowColumn(data.arrow, name, x)
             data.cast = Input.cast
@@ -105,7 +108,7 @@ def _column_storage(x: Any) -> Any:
     if name == "Categorical" and type(storage.categories).__name__ not in ("IntervalIndex", "PeriodIndex"):  # which the reader declines
         return storage.codes, None, storage.categories
     column: Any = storage.__arrow_array__() if name.startswith("Arrow") and hasattr(storage, "__arrow_array__") else None
-    return column if hasattr(column, "__arrow_c_stream__") and column.type.num_fields == 0 else None  # structs would be read as a table
+    return column if column is not None and column.type.num_fields == 0 else None  # structs would be read as a table
 
 
 def _frame_columns(x: Any) -> object:
@@ -136,5 +139,7 @@ def _frame_storage(x: Any) -> object:
 
 def view_of(cls: type) -> object:
     """The public accessors take longer than the median of a short column. Without these private ones, `read` takes over."""
+    if objection_to_age("pyarrow"):  # `read` raises for the columns that it backs
+        return None
     view = (_frame_storage, _frame_columns) if hasattr(cls, "columns") else _column_storage
     return view if hasattr(cls, "_values") and kinds.packages_of(cls)[0] == "pandas" else None

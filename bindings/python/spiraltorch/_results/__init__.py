@@ -8,7 +8,7 @@ import collections
 def pair_type(name: str, fields: str, document: str) -> type:
     """Return a named tuple type whose objects remember an order other than merge's default, which their elements may not show.
 
-    Unlike a subclass, it derives from tuple alone, by which older versions of PyTorch recognize a named tuple.
+    It derives from tuple alone, like any named tuple.
     """
     members = dict(vars(collections.namedtuple(name, fields)))
     del members["__slots__"]

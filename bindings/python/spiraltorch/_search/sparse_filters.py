@@ -6,7 +6,9 @@ import typing
 
 import numpy as np
 
+from .._core.supported_versions import require_supported
 from .._inputs.base import NDArray
+from .._inputs.kinds import tensor_package
 
 # In these formats, stored zeros fill up blocks or diagonals. The user has not set them.
 _PADDED_FORMATS = ("bsr", "dia", "sparse_bsr", "sparse_bsc")
@@ -26,16 +28,17 @@ def _scipy_rows(matrix: typing.Any, name: str) -> tuple[NDArray, NDArray, NDArra
 
 
 def _tensor_rows(tensor: typing.Any, name: str) -> tuple[NDArray, NDArray, NDArray]:
+    if tensor_package(type(tensor)) == "torch":
+        require_supported("torch")
     if tensor.dense_dim() > 0:
         raise TypeError(f"{name}: is a sparse tensor with dense axes; pass {name}.to_dense() != 0")
     entries = tensor.detach().cpu()
     entries = (entries if entries.is_sparse else entries.to_sparse_coo()).coalesce()
     coordinates, values = entries.indices().numpy(), entries.values()
     rows = coordinates[0] if len(tensor.shape) == 2 else np.zeros_like(coordinates[0])
-    order = rows.argsort(kind="stable")  # PyTorch 1.13 calls the entries of a CSC tensor coalesced, although they are in column order
-    starts = rows[order].searchsorted(np.arange((tensor.shape[0] if len(tensor.shape) == 2 else 1) + 1))
-    is_set = (values != 0).numpy()[order]  # NumPy lacks some of the dtypes
-    return starts, coordinates[-1][order], is_set if str(values.dtype).endswith("bool") else is_set.view("uint8")
+    starts = rows.searchsorted(np.arange((tensor.shape[0] if len(tensor.shape) == 2 else 1) + 1))
+    is_set = (values != 0).numpy()  # NumPy lacks some of the dtypes
+    return starts, coordinates[-1], is_set if str(values.dtype).endswith("bool") else is_set.view("uint8")
 
 
 def columns_of(matrix: typing.Any, name: str, length: int, is_one_list: bool) -> tuple[NDArray, NDArray | None]:

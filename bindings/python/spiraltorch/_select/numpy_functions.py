@@ -14,7 +14,7 @@ import numpy as np
 from .. import _engine
 from .._core.declined import DECLINING_ERRORS, Declined, bypass, require
 from .accepted_arrays import NUMBERS_AND_FLOAT16, PLAIN_TYPES, NDArray, keeping_subclass
-from .quantile_rules import ORIGINALS, Form, Rules, model, native, rank_dtype
+from .quantile_rules import ORIGINALS, Form, Rules, has_same_ranks, model, native
 from .rows import axes_of
 from .slabs import quantiles_in_slabs
 
@@ -148,7 +148,7 @@ class Function:
         return out
 
     def _has_exact_ranks(self, a: NDArray, form: Form, method: str) -> bool:
-        return bool(rank_dtype(self.name, a.dtype.newbyteorder("="), form, method) == "f8")
+        return has_same_ranks(self.name, a.dtype.newbyteorder("="), form, method)
 
     def _redo_marked(self, result: Any, a: NDArray, q: Any, axis: Any, method: str) -> None:
         """Let NumPy compute the slices that the engine has marked as infinite, with its own results and warnings."""

@@ -26,7 +26,7 @@ def by_engine(a: Any, k: Any, /, *, axis: Any = -1, mode: Any = "largest", sorte
 
 
 def by_sorting(a: Any, k: Any, /, *, axis: Any = -1, mode: Any = "largest", sorted: Any = True) -> tuple[Any, Any]:
-    """The same for every input that an older NumPy can sort."""
+    """The same for every input that NumPy can sort, where it has no top_k of its own."""
     if k < 0:
         raise ValueError(f"k: {k} is negative")
     if mode not in ("largest", "smallest"):

@@ -42,7 +42,7 @@ class Rule(NamedTuple):
     arithmetic: Arithmetic
     method: str
     is_widened: bool = False  # narrower floats give float64
-    has_narrow_ranks: bool = False  # q and the ranks are rounded to the dtype of the data
+    has_narrow_ranks: bool = False  # q and the ranks are rounded to the dtype of the data, as in SciPy
     scale: int = 1  # divides q
     omits_nan: bool = False
     marks_overflow: bool = True
@@ -83,8 +83,8 @@ def q_like(value: float, q_type: type, q_dtype: Any, q_ndim: int) -> Any:
 
 
 @functools.lru_cache(256)
-def rank_dtype(name: str, dtype: Any, form: Form, method: Any) -> Any:
-    """Return the dtype in which the installed NumPy computes ranks, or None if its formula for `method` is not the engine's."""
+def has_same_ranks(name: str, dtype: Any, form: Form, method: Any) -> bool:
+    """Return whether the installed NumPy computes ranks as the engine does: in float64, and by the same formula for `method`."""
     original, scale = ORIGINALS[name], 100 if name.endswith("percentile") else 1
     only_extremes = form[1].kind == "i" and scale == 1
     x = np.array([1, 9, 25, 49, 81, 121], dtype)  # its quartiles are ties, which versions break differently
@@ -92,15 +92,12 @@ def rank_dtype(name: str, dtype: Any, form: Form, method: Any) -> Any:
         for q in (0, 1) if only_extremes else (0, 0.25, 0.5, 0.75, 1):
             theirs = np.ravel(original(x, q_like(q * scale, *form), method=method))[0]
             if abs(float(theirs) - float(_engine.quantile(x, q, method=method, device="cpu"))) > 0.5:
-                return None
+                return False
         if dtype.kind != "f" or dtype.itemsize == 8 or only_extremes:
-            return _FLOAT64
+            return True
         q = 99 if scale == 100 else 0.99
         fraction = original(np.arange(-989, 11, dtype=dtype), q_like(q, *form)).item()  # of the rank, with all its digits
-        for each in (_FLOAT64, dtype):
-            if abs(float(each.type(q) / each.type(scale) * each.type(999)) - 989 - fraction) < 0.02 * float(np.finfo(dtype).eps):
-                return each
-    return None
+    return bool(abs(q / scale * 999 - 989 - fraction) < 0.02 * float(np.finfo(dtype).eps))
 
 
 def _without_nan_warning(call: Callable[[], Any]) -> Any:
@@ -142,11 +139,9 @@ class Rules(dict[tuple[Any, int, int, int, str], Rule | None]):
 
     def _find(self, dtype: Any, ndim: int, reduced: int, form: Form, method: str) -> Rule | None:
         result = model(self._name, np.ndarray, dtype, ndim, tuple(range(reduced)), False, form, method).dtype
-        ranks = rank_dtype(self._name, dtype, form, method)
-        if ranks is None or result not in (dtype, _FLOAT64) or (ranks != _FLOAT64 and (ranks != result or form[2] > 0)):
+        if not has_same_ranks(self._name, dtype, form, method) or result not in (dtype, _FLOAT64):
             return None
         scale = 100 if self._name.endswith("percentile") else 1
         if result.kind != "f" and form[1].kind == "i" and scale == 1:  # the minimum or the maximum, which stay integers
             method = "lower"
-        return self._median._replace(arithmetic=Arithmetic.FROM_NEARER, method=method, is_widened=result != dtype,
-                                     has_narrow_ranks=ranks != _FLOAT64, scale=scale)
+        return self._median._replace(arithmetic=Arithmetic.FROM_NEARER, method=method, is_widened=result != dtype, scale=scale)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""Quantile ranks that are computed in the dtype of the data, as NumPy 2.0 to 2.3 and PyTorch 2.9 do. The engine uses float64.
+"""Quantile ranks that are computed in the dtype of the data, as some versions of PyTorch do. The engine uses float64.
 
 In float32, 2000 * (99.9 / 100) is 1998 exactly, and in float64 it is slightly more, so method "higher" picks different elements.
 """

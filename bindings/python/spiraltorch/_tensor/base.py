@@ -11,9 +11,12 @@ from .._core.dtypes import DTYPES, DTypeLike, dtype as dtype, float32, numpy
 from .._core.errors import BoundsError
 from .._core.exports import set_module
 from .._core.printing import format_elements
+from .._core.supported_versions import require_supported
 
-# DLPack's type codes of the dtypes that NumPy cannot exchange (bool before NumPy 1.25). They pass through it as unsigned integers.
-DLPACK_UNSIGNED, DLPACK_CODES = 1, {"bfloat16": 4, "bool": 6}
+require_supported("numpy")
+
+# DLPack's type codes. NumPy cannot exchange bfloat16, so that passes through it as unsigned integers.
+DLPACK_UNSIGNED, DLPACK_BFLOAT = 1, 4
 _item = tuple.__getitem__
 
 
@@ -209,10 +212,10 @@ class TensorBase(_engine.Value):
             raise BufferError("a tensor with requires_grad cannot be exported; pass x.detach()")
         if self._device is not None:
             raise BufferError(f"a tensor on {self.device} cannot be exported; pass x.cpu()")
-        if self._kind not in DLPACK_CODES:
+        if self._kind != "bfloat16":
             return self._stored().__dlpack__(**words)
-        capsule = self._stored().view(f"u{self.itemsize}").__dlpack__(**words)
-        _engine.relabel_capsule(capsule, DLPACK_UNSIGNED, DLPACK_CODES[self._kind])
+        capsule = self._stored().view("uint16").__dlpack__(**words)
+        _engine.relabel_capsule(capsule, DLPACK_UNSIGNED, DLPACK_BFLOAT)
         return capsule
 
     def __dlpack_device__(self) -> tuple[int, int]:

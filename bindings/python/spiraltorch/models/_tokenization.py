@@ -7,6 +7,7 @@ import pathlib
 import re
 from typing import Any, Callable, Mapping, Sequence
 
+from .._core.supported_versions import require_supported
 from ._source import package
 
 _REPLACEMENT = "\ufffd"
@@ -61,6 +62,7 @@ def read_tokenizer(path: pathlib.Path, options: Mapping[str, Any]) -> Any:
         normalization settings of tokenizer_config.json. With "split_special_tokens", also pass `splits_special` to tokenize.
     """
     tokenizers = package("tokenizers", "tokenizers", "a text")
+    require_supported("tokenizers")
     try:
         if options or path.name == "vocab.txt":
             tokenizer = tokenizers.Tokenizer.from_str(json.dumps(_edited_document(path, options)))

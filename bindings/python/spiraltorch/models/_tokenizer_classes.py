@@ -90,9 +90,7 @@ def byte_pre_tokenizer(stored: Part, adds_space: bool, keeps_other_steps: bool) 
 
 
 def _metaspace(prepend_scheme: str, split: bool) -> Part:
-    # Older versions of tokenizers need add_prefix_space too.
-    return {"type": "Metaspace", "replacement": _SPACE, "prepend_scheme": prepend_scheme, "add_prefix_space": prepend_scheme != "never",
-            "split": split}
+    return {"type": "Metaspace", "replacement": _SPACE, "prepend_scheme": prepend_scheme, "split": split}
 
 
 def _prepend_scheme(metaspace: Part) -> str:

@@ -318,9 +318,3 @@ PyObject *st_py_fourier(PyObject *module, PyObject *const *arguments, Py_ssize_t
     if (transform(state, &of, numbers) < 0) Py_CLEAR(made);
     return made;
 }
-
-PyObject *st_py_outlive(PyObject *module, PyObject *object) {
-    (void)module;
-    Py_INCREF(object);
-    Py_RETURN_NONE;
-}

@@ -8,9 +8,6 @@
 /* fourier(what, x, s, axes, norm, overwrites, workers, order, step, device, out): the entry point for spiraltorch/fft.py. */
 PyObject *st_py_fourier(PyObject *module, PyObject *const *arguments, Py_ssize_t count);
 
-/* outlive(object): leaks a reference to the object. SciPy 1.10 releases its global backend after the interpreter has shut down. */
-PyObject *st_py_outlive(PyObject *module, PyObject *object);
-
 /* ---- strided copies, in complex_copy.c -------------------------------------------------------------------------- */
 
 /* Describes a strided copy of real or complex numbers. Strides are in bytes. */
