@@ -23,8 +23,8 @@ from packaging.utils import canonicalize_name
 ROOT = Path(__file__).resolve().parents[2]
 PINS = Path(__file__).with_name("requirements")
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "spiraltorch")
-# Every fourth minor release, and 4.51 and 4.57, which many projects pin. The reference environment has the newest.
-OLDER_TRANSFORMERS = "4.48.3 4.51.3 4.52.4 4.56.2 4.57.6 5.0.0 5.4.0 5.8.1 5.12.1 5.16.1 5.20.2 5.24.1".split()
+# Every fourth minor release, from the oldest supported one. The reference environment has the newest.
+OLDER_TRANSFORMERS = "5.0.0 5.4.0 5.8.1 5.12.1 5.16.1 5.20.2 5.24.1".split()
 EXTRA = ["easyocr==1.7.2", "flair==0.15.1", "geoopt==0.5.1", "gliner==0.2.31", "keybert==0.9.0", "open-clip-torch==4.3.0",
          "openai-whisper==20250625", "peft==0.22.0", "stanza==1.15.1", "ultralytics==8.4.277",
          *(f"transformers=={version}" for version in OLDER_TRANSFORMERS)]
