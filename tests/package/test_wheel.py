@@ -168,10 +168,10 @@ def test_what_is_in_the_wheel(wheel, committed):
     assert metadata["License-Expression"] == "AGPL-3.0-or-later" and metadata["Requires-Python"] == ">=3.11"
     pinned = re.search(r"^version=(\d+\.\d+)\.", (ROOT / "tools/get_wgpu.sh").read_text(encoding="utf-8"), re.M).group(1)
     for_models = [f'{each}; extra == "models"'
-                  for each in ("numpy", "huggingface_hub>=0.23", "tokenizers>=0.15", "jinja2>=3.1.6", "pillow>=9.1")]
-    assert metadata.get_all("Requires-Dist") == ['dask[array]>=2026.1; extra == "dask"', 'numpy; extra == "mesh"',
-                                                 'pyzmq>=24; extra == "mesh"', 'websockets>=13; extra == "mesh"', *for_models,
-                                                 f'wgpu=={pinned}.*; extra == "wgpu"']
+                  for each in ("numpy>=2.4", "huggingface_hub>=1.3", "tokenizers>=0.22", "jinja2>=3.1.6", "pillow>=12.1")]
+    assert metadata.get_all("Requires-Dist") == ['dask[array]>=2026.1; extra == "dask"', 'numpy>=2.4; extra == "dask"',
+                                                 'numpy>=2.4; extra == "mesh"', 'pyzmq>=27.1; extra == "mesh"',
+                                                 'websockets>=16; extra == "mesh"', *for_models, f'wgpu=={pinned}.*; extra == "wgpu"']
 
 
 def test_the_module_shows_and_needs_little(wheel, tmp_path):
