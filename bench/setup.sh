@@ -4,7 +4,7 @@
 . tools/packages.sh
 . tools/cache.sh
 highway_version=1.4.0
-python_version=3.13 # Debian 12's Python would hold NumPy, SciPy and JAX back at older releases
+python_version=3.14 # ONNX Runtime, scikit-image and four more peers have no release for 3.15
 venv=$PWD/build/bench/venv
 
 # Debian 12's Highway has no partial sort, which would flatter SpiralTorch, so conda-forge's is preferred.

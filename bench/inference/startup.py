@@ -24,9 +24,9 @@ import report
 
 BUILD = Path(os.environ.get("ST_BUILD") or report.ROOT / "build/release")
 FOLDER = Path(os.environ.get("ST_BENCH_DATA") or Path.home() / ".cache/spiraltorch/bench-data") / "startup"
-PYTHON, PYTORCH = "python=3.12", "pytorch=2.13.0"
+PYTHON, PYTORCH = "python=3.12", "pytorch=2.13.0"  # the newest that conda-forge builds with both MKL and OpenBLAS
 TOKENIZERS, ONNX_RUNTIME = "tokenizers==0.23.3", "onnxruntime==1.32.0"
-LIBRARIES = ("sentence-transformers==6.3.0", "transformers==5.27.1", TOKENIZERS)
+LIBRARIES = ("sentence-transformers==6.4.0", "transformers==5.27.1", TOKENIZERS)
 TEXT = "The harbor was quiet before the fishing boats returned with the morning tide."
 
 # Each program sets `vector` to the embedding of `text`. `model` is the model's folder, and `exported` its ONNX file.

@@ -6,8 +6,8 @@ Both get the same (node, ancestor) pairs, 5 dimensions and one thread, and other
 gensim and 50 for SpiralTorch. gensim resamples until the negatives are distinct, which with 50 never ends on a flat hierarchy. An epoch
 visits every pair once, and is timed in CPU time. The same function computes mean rank and MAP for both; 1 is perfect.
 
-usage: PYTHONPATH=build/release/python python3 bench/learning/hierarchies.py [options]
-Needs: pip install gensim
+usage: PYTHONPATH=build/release/python uv run --no-project --python 3.13 --with gensim==4.4.0 bench/learning/hierarchies.py [options]
+gensim does not build on a later Python, so bench/setup.sh leaves it out. `--against none` needs only NumPy.
 """
 from __future__ import annotations
 

@@ -30,7 +30,6 @@ class Torch:
             raise Cannot(f"torch.topk takes no {case.dtype}")
         dtype = getattr(torch, TENSOR_DTYPES[case.dtype])
         rows, cols, k = case.rows, case.cols, case.k
-        # frombuffer and not from_numpy: a PyTorch of before NumPy 2 has the one and not the other.
         x = torch.frombuffer(case.input, dtype=dtype, count=rows * cols).reshape(rows, cols)
         values = torch.frombuffer(case.output, dtype=dtype, count=rows * k).reshape(rows, k)
         indices = torch.frombuffer(case.output, dtype=torch.int64, count=rows * k,
