@@ -4,8 +4,8 @@
 usage: PYTHONPATH=BUILD/python python3 tests/released/record.py tests/released/N
 
 This needs the optional packages that the Python package imports, polars, and the oldest supported NumPy, whose pickles every later one
-reads. PyArrow 18 works with that NumPy. Put files that the release wrote into N/stored first, including those that the samples read from
-STORED. Until the release is tagged, run this again whenever a class changes. It writes:
+reads. Put files that the release wrote into N/stored first, including those that the samples read from STORED.
+Until the release is tagged, run this again whenever a class changes. It writes:
 
     objects.json      the attributes and the behavior of an instance of each public class (see samples.py)
     pickles/          those instances that can be pickled

@@ -62,7 +62,7 @@ def test_module_has_only_the_private_names_of_pytorch() -> None:
 
 @pytest.mark.torch
 def test_pytorch_has_these_names() -> None:
-    torch = pytest.importorskip("torch", minversion="2.9")
+    torch = pytest.importorskip("torch")
     assert private_names(nn.Module()) <= private_names(torch.nn.Module())
     instances = [torch.nn.ConvTranspose2d(1, 1, 1), torch.nn.BatchNorm1d(1), torch.nn.Embedding(1, 1), torch.nn.MultiheadAttention(1, 1),
                  torch.distributions.Categorical(torch.ones(1)), torch.utils.data.RandomSampler([0]),

@@ -140,7 +140,6 @@ def test_checkpoint_resumes():
 
 
 def test_pickled_training_resumes():
-    pytest.importorskip("numpy._core", reason="the file holds arrays of NumPy 2, which this NumPy cannot unpickle")
     resumed = pickle.loads((THIRD / "training.pickle").read_bytes())
     np.testing.assert_allclose(weight_after(3, *resumed), weight_after(6, *training()), atol=RESUMED_TOLERANCE)
 

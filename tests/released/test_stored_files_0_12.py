@@ -117,7 +117,7 @@ def test_an_agent_goes_on_with_its_default_key(tmp_path, monkeypatch):
 
 def test_a_cache_remembers_what_a_mirror_lacks(tmp_path):
     """A made-up BERT was loaded once from a mirror. Offline, it loads without a warning and embeds only if its markers are read."""
-    pytest.importorskip("huggingface_hub", minversion="1", reason="huggingface_hub is not installed")
+    pytest.importorskip("huggingface_hub", reason="huggingface_hub is not installed")
     with zipfile.ZipFile(STORED / "hub_cache.zip") as archive:
         archive.extractall(tmp_path / "hub")
     embedding = json.loads(printed(tmp_path, """if True:

@@ -20,9 +20,6 @@ test("quantiles are NumPy's in each module", needsPython, async () => {
         const data = Array.from(types[dtype].from(series(shape[0] * shape[1], shape[1] > 2 ? draw(2) * 5 : 0), (x) => (dtype === 'int16' ? x / 10 : x)));
         return { shape, dtype, data, method: methods[i % 13], q: lists[i % 3], nan: draw(3) ? 'omit' : 'propagate' };
     });
-    // Before NumPy 2.0.1, closest_observation rounded to the wrong parity.
-    const hasOldParity = evaluate('result = np.lib.NumpyVersion(np.__version__) < "2.0.1"');
-    if (hasOldParity) cases.forEach((each) => (each.method = each.method.replace('closest_observation', 'linear')));
     const wanted = evaluate(`result = [(np.nanquantile if c["nan"] == "omit" else np.quantile)(np.array(c["data"], float).reshape(c["shape"]), c["q"], -1, method=c["method"])
           for c in given]`, cases);
     const plain = readFileSync(new URL('../../build/web/package/spiraltorch-plain.wasm', import.meta.url));

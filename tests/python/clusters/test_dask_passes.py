@@ -175,8 +175,6 @@ def test_a_random_generator_in_a_task_needs_persist():
     def draw():
         return da.random.default_rng(0).choice(10**6, size=PARTS * ROWS, chunks=ROWS)[5:]
 
-    if not hasattr(da.random, "default_rng"):
-        pytest.skip("this version of Dask has no generators")
     with pytest.raises(st.Error, match=r"persist\(\)"):
         st.dask.median(draw(), method="lower").compute()
     assert st.dask.median(draw().persist(), method="lower").compute() == np.quantile(draw().compute(), 0.5, method="lower")
@@ -197,7 +195,6 @@ def test_delayed_calls_with_tuples_as_keys_run_once():
     assert readings(delayed_blocks(key) * 2) == each(1)
 
 
-@pytest.mark.skipif(dask.__version__ < "2025", reason="this version of Dask leaves no trace of a call that it has fused")
 @pytest.mark.usefixtures("large")
 def test_delayed_calls_that_dask_has_fused_run_once():
     assert readings(dd.from_dask_array(delayed_blocks(), columns="ms").to_frame()) == each(1)
@@ -215,7 +212,7 @@ def test_delayed_calls_of_an_optimized_table_run_once():
 
 def test_the_reserve_has_the_default_limit(monkeypatch):
     frame = dd.from_map(load, range(PARTS), [10 * ROWS] * 2 + [ROWS] * 4, meta=META)
-    joined, size = with_join(frame), 24 * ROWS * 25  # a row has a key, a value, and in older versions of pandas an index
+    joined, size = with_join(frame), 24 * ROWS * 25  # a row has a key, a value, and at most an index
     monkeypatch.setattr(dask_passes, "_DEFAULT_KEPT_BYTES", size)
     assert readings(joined, True) == each(1)
     with kept_bytes(size):
@@ -285,8 +282,7 @@ def test_side_inputs_run_once():
 
 @pytest.mark.parametrize("method", ["disk", "tasks"])
 def test_a_shuffle_is_not_repeated(method):
-    option = {"shuffle_method" if hasattr(dd.DataFrame, "expr") else "shuffle": method}
-    shuffled = files().shuffle("ms", npartitions=2 * PARTS, **option).map_partitions(counted("after"), meta=META)
+    shuffled = files().shuffle("ms", npartitions=2 * PARTS, shuffle_method=method).map_partitions(counted("after"), meta=META)
     others = dd.from_map(load, range(10, 30), meta=META)
     with kept_bytes(0):
         assert readings(shuffled) == each(1) | {"after": 2 * PARTS}

@@ -106,7 +106,7 @@ def written(x, **options):
     pytest.param(lambda: delayed_blocks()[:, None] * da.ones(2, chunks=1), 2 * PARTS * CHUNK, id="shared by chunks"),
 ])
 def test_what_runs_once_is_written_beyond_the_limit(make, size):
-    assert size - LIMIT <= written(make()) <= 1.6 * size - LIMIT / 2  # older versions of pandas add an index
+    assert size - LIMIT <= written(make()) <= 1.6 * size - LIMIT / 2  # a frame may add an index
     assert runs == dict.fromkeys(range(PARTS), 1)
 
 
@@ -278,7 +278,7 @@ def test_the_attributes_that_pandas_sets_do_not_keep_a_table_in_memory():
     frame = load(0).assign(name="text")
     frame.attrs["unit"] = "ms"
     column = frame["name"]
-    assert column.str is not None and frame.plot is not None  # before pandas 3, these are cached as attributes
+    assert column.str is not None and frame.plot is not None  # pandas may cache these as attributes
     for value in (frame, column, frame[frame.host == 1], pickle.loads(pickle.dumps(frame))):
         assert read(hold("attributes", 0, value)) is not value
 

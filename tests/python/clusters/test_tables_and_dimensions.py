@@ -144,7 +144,7 @@ def test_the_results_of_xarrays_methods(heat, chunks):
             warnings.simplefilter("ignore")  # of a row that is all NaN
             wanted = getattr(heat, name)(*arguments, **words)
         assert (found.chunks is None) == (chunks is None) and (found.name, found.attrs) == ("heat", wanted.attrs)
-        assert found.dtype == ("f8" if name == "quantile" else "f4")  # beside NumPy 1, xarray's own quantiles have either
+        assert found.dtype == ("f8" if name == "quantile" else "f4")
         assert_allclose(found.compute(), wanted, rtol=2e-7)
     for largest in (True, False):
         found = st.xarray.topk(given, 2, "time", largest)

@@ -92,8 +92,6 @@ def test_a_multi_index(stacked, call):
 
 def test_the_time_zone_is_kept():
     heat = xr.DataArray(NUMBERS[0], {"t": TOKYO})
-    if isinstance(heat.t.dtype, np.dtype):
-        pytest.skip("this version of xarray has no pandas extension dtypes")
     lazy = CALLS["topk"](heat.chunk(t=2))
     with dask.config.set(scheduler="sync"):
         assert list(pickle.loads(pickle.dumps(lazy)).compute().t.data) == list(TOKYO[[1, 3, 2]])

@@ -63,7 +63,7 @@ SUITES = [
           ["skimage.filters.rank.median", "skimage.filters.rank.percentile"], is_quick=True),
     Suite("scipy-medfilt", ["scipy.signal.tests.test_signaltools"], "TestMedFilt", ["scipy.signal.medfilt", "scipy.signal.medfilt2d"]),
     Suite("scipy-axes", ["scipy.stats.tests.test_axis_nan_policy"], "iqr", ["scipy.stats.iqr"]),
-    Suite("scipy-axes-of-mad", ["scipy.stats.tests.test_axis_nan_policy"], "median_abs_deviation",  # older versions have no such tests
+    Suite("scipy-axes-of-mad", ["scipy.stats.tests.test_axis_nan_policy"], "median_abs_deviation",
           ["scipy.stats.median_abs_deviation"]),
     Suite("astropy-clipping", ["astropy.stats.tests.test_sigma_clipping"], "", ["astropy.stats.sigma_clip"], is_quick=True),
     Suite("astropy-medians", ["astropy.units.tests.test_quantity_non_ufuncs", "astropy.stats.tests.test_funcs",

@@ -2,7 +2,6 @@
 """Seeded random calls give the same bits, dtypes, memory order, warnings and errors with and without accelerate()."""
 from __future__ import annotations
 
-import inspect
 import os
 import sys
 import warnings
@@ -88,7 +87,6 @@ def test_few_and_many_quantiles_of_few_and_many_slices(draw: Draw, shape: tuple[
                                   for method in METHODS for count in (8, 21) for last in (1, 1.001)), 0.4)
 
 
-@pytest.mark.skipif("weights" not in inspect.signature(np.quantile).parameters, reason="weights need NumPy 2")
 @pytest.mark.parametrize("name", ["quantile", "nanquantile"])
 def test_integer_weights(draw: Draw, name: str) -> None:
     compare(f"numpy.{name}", (late(np, name, x, draw.rng.random(draw.one((), 2)), draw.axis(x), method="inverted_cdf",
@@ -193,7 +191,7 @@ def test_pandas(draw: Draw) -> None:
 
 @pytest.mark.torch
 def test_pytorch(draw: Draw) -> None:
-    torch = pytest.importorskip("torch", "2.9")
+    torch = pytest.importorskip("torch")
 
     class Calls:
         @staticmethod

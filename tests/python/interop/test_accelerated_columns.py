@@ -71,8 +71,7 @@ def test_pandas_keeps_other_quantiles_of_a_series() -> None:
 def test_describe_and_qcut_use_the_quantiles_of_a_series() -> None:
     column = pd.Series(WITH_NAN, name="x")
     compare(SERIES, [column.describe], 1)
-    if int(pd.__version__.partition(".")[0]) >= 3:  # earlier versions may call NumPy themselves
-        compare(SERIES, [late(pd, "qcut", column, 7), late(pd, "qcut", column, [0, 0.29, 1])], 1)
+    compare(SERIES, [late(pd, "qcut", column, 7), late(pd, "qcut", column, [0, 0.29, 1])], 1)
 
 
 def test_series_quantile_keeps_its_identity() -> None:
@@ -118,9 +117,6 @@ def test_only_calls_that_would_loop_are_counted() -> None:
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("option", ["future.python_scalars"])
 def test_options_of_pandas(option: str) -> None:
-    section, name = option.split(".")
-    if not hasattr(getattr(pd.options, section, None), name):
-        pytest.skip("this pandas lacks the option")
     frame = pd.DataFrame({"x": np.where(VALUES > 0, np.inf, WITH_NAN), "y": VALUES})
     with pd.option_context(option, True):
         compare(SERIES, [late(frame.x, "quantile", 0.25)], 0)

@@ -93,8 +93,6 @@ def test_outcome_is_scipys(name):
     expected = outcome(call)
     with st.accelerate() as handle:
         assert outcome(call) == expected
-    if "unexpected keyword argument 'axes'" in str(expected[0]):
-        pytest.skip("axes= needs SciPy 1.11")
     outermost = max(handle.calls, key=lambda function: ("medfilt2d" in function, "medfilt" in function))  # each may call the next
     assert handle.calls[outermost].accelerated == (name in ACCELERATED), handle.report()
 

@@ -74,7 +74,7 @@ def test_no_data_values_overflow_as_in_the_original(name, dtype):
         arguments = (0.25,) if function == "trim_mean" else ()
         calls = [late(pytest.importorskip(module), function, np.ma.masked_equal(x, 7) if module == "numpy.ma" else x, *arguments, axis=axis)
                  for x in rasters for axis in (None, 0)]
-    compare(name, calls, 1 / 6, 1e-14)  # NumPy 1 keeps masked float32 medians without an axis
+    compare(name, calls, 1 / 6, 1e-14)
 
 
 def test_large_float16_overflows_as_in_the_original():

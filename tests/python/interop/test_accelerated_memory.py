@@ -45,7 +45,6 @@ def measured(library: str, kind: str, *calls: str) -> list[dict[str, Any]]:
 @pytest.mark.long
 @pytest.mark.parametrize("package", sorted({library.partition(".")[0] for library in hook_memory.CALLS}))
 def test_every_hook(package: str) -> None:
-    pytest.importorskip("numpy", "2.0")  # the table uses the options of current versions
     pytest.importorskip(package)
     rows = [row for library, kinds in INPUTS.items() if library.startswith(package) for kind in kinds for row in measured(library, kind)]
     st.accelerate().stop()  # which declares the hooks

@@ -31,7 +31,6 @@ def test_numpy_keeps_the_sorts_that_it_is_faster_for():
     assert handle.calls["numpy.argsort"] == (5, 7)
 
 
-@pytest.mark.skipif(np.lib.NumpyVersion(np.__version__) < "2.0.0", reason="NumPy has weights from version 2 on")
 @pytest.mark.parametrize("name", ["quantile", "nanquantile", "percentile"])
 def test_weighted_quantiles(name):
     counts, scale = RANDOM.integers(0, 4, (6, 3, 9)), 100 if name == "percentile" else 1
@@ -92,8 +91,6 @@ def test_rankdata(method):
 
 def test_rank_tests():
     stats = pytest.importorskip("scipy.stats")
-    if not hasattr(stats._stats_py, "_rankdata"):
-        pytest.skip("this version of SciPy ranks with an unstable sort")
     inputs = [x // 500 for x in arrays("f8", "f4", "i2", shape=(2, 30, 3)) if not np.isinf(x).any()]
     calls = [late(stats, name, x, y) for name in ("spearmanr", "kruskal", "ansari", "ranksums") for x, y in inputs]
     compare("scipy.stats rank tests and scipy.stats.rankdata", calls, 0.5)

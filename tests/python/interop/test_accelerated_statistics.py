@@ -119,7 +119,7 @@ def test_scipy_keeps_a_raster_with_infinities_and_a_single_empty_slice(name: str
 
 @pytest.mark.parametrize("is_specific", [False, True])
 def test_every_empty_pixel_warns_if_all_warnings_are_shown(is_specific: bool) -> None:
-    pytest.importorskip("scipy", "1.14")
+    pytest.importorskip("scipy")
     stats, kind = pytest.importorskip("scipy.stats"), pytest.importorskip("scipy.stats._axis_nan_policy").SmallSampleWarning
     with st.accelerate() as handle, warnings.catch_warnings(record=True) as caught:
         warnings.resetwarnings()
@@ -130,7 +130,6 @@ def test_every_empty_pixel_warns_if_all_warnings_are_shown(is_specific: bool) ->
 
 
 def test_the_dtype_of_an_iqr_that_omits_nothing() -> None:
-    """In older versions, it depends on whether there is a NaN to omit."""
     stats = pytest.importorskip("scipy.stats")
     inputs = raster("f4", "C", np.s_[:0]), raster("f4", "C", np.s_[2, 2, 1])
     compare("scipy.stats.iqr", [late(stats, "iqr", x, 0, scale=3.0, nan_policy="omit", interpolation="lower") for x in inputs], 1)
@@ -180,7 +179,7 @@ def test_sigma_clip_without_a_copy(axis: int | None, masked: bool) -> None:
 @pytest.mark.parametrize("method", ["linear", "inverted_cdf", "averaged_inverted_cdf", "closest_observation", "interpolated_inverted_cdf",
                                     "hazen", "weibull", "median_unbiased", "normal_unbiased"])
 def test_quantile_of_scipy(method):
-    pytest.importorskip("scipy", "1.17")
+    pytest.importorskip("scipy")
     stats = pytest.importorskip("scipy.stats")
     inputs = [*arrays("f8", "f4", "i2"), *map(np.asfortranarray, arrays("f8"))]
     points = [(0.3, {}), (np.float64(0.5), {"axis": 1, "keepdims": True}), ([0.0, 0.25, 0.5, 0.9, 1.0], {"axis": -1}),
@@ -191,7 +190,7 @@ def test_quantile_of_scipy(method):
 
 
 def test_quantile_of_scipy_passes_on_rare_options():
-    pytest.importorskip("scipy", "1.17")
+    pytest.importorskip("scipy")
     stats = pytest.importorskip("scipy.stats")
     x = list(arrays("f8", shape=(6, 3)))[1]
     cases = [(p, {}) for p in (1, 1.5, np.nan, [0.1, 0.2, 0.3], [[[0.5]]], [], np.float16(0.5))]

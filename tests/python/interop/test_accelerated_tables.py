@@ -224,9 +224,6 @@ def test_medians_of_nullable_columns() -> None:
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("option", ["future.python_scalars", "future.distinguish_nan_and_na"])
 def test_options_of_pandas(option: str) -> None:
-    section, name = option.split(".")
-    if not hasattr(getattr(pd.options, section, None), name):
-        pytest.skip("this pandas lacks the option")
     column = pd.Series(np.where(TIES > 5, np.inf, TIES / STEP))
     calls = [late(column, "median", skipna=skipna) for skipna in (True, False)]
     calls += [late(column.to_frame("x"), "nlargest", 3, "x"), late(column.groupby(KEYS), "quantile", 0.25)]

@@ -79,7 +79,7 @@ def test_trimmed_means_of_tensors_and_short_nested_lists_keep_scipys_rounding() 
 def test_the_benchmark_has_a_case_for_every_hook_that_declines_for_cost(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("astropy.stats", "bottleneck", "pandas", "pyarrow", "scipy", "skimage"):
         pytest.importorskip(name)
-    pytest.importorskip("torch", "2.9")
+    pytest.importorskip("torch")
     monkeypatch.syspath_prepend(ROOT / "bench")
     benchmark = importlib.import_module("acceleration.thresholds")
     assert benchmark.hooks_without_a_case(benchmark.CASES) == []

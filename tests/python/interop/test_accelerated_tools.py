@@ -71,7 +71,7 @@ def test_numba_compiles_a_hooked_function():
 
 @pytest.mark.torch
 def test_torch_compile_traces_numpy_during_and_after_acceleration():
-    torch = pytest.importorskip("torch", "2.9")
+    torch = pytest.importorskip("torch")
     with st.accelerate():
         assert torch.compile(lambda x: np.median(x) + 1, backend="eager", fullgraph=True)(np.arange(5.0)) == 3
         assert torch.compile(lambda x: np.nanmedian(x) + 1, backend="eager")(np.arange(5.0)) == 3

@@ -7,10 +7,6 @@ import spiraltorch as st
 from cases import View, expect, generators, order, ranks
 
 torch = pytest.importorskip("torch")
-try:
-    torch.zeros(1).numpy()
-except RuntimeError as error:
-    pytest.skip(f"PyTorch {torch.__version__} with NumPy {np.__version__}: {error}", allow_module_level=True)
 
 # The NumPy type that the numbers are drawn in, and that compares exactly.
 DTYPES = {torch.float32: "f4", torch.float64: "f8", torch.float16: "f2", torch.bfloat16: "f4", torch.int8: "i1",

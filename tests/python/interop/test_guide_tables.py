@@ -40,7 +40,7 @@ def test_polars():
 
 
 def test_pytorch():
-    torch = pytest.importorskip("torch", "2")
+    torch = pytest.importorskip("torch")
     compare_table("PyTorch", torch=torch, x=torch.tensor(X))
 
 

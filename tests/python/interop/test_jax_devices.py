@@ -9,7 +9,7 @@ import pytest
 
 import spiraltorch as st
 
-jax = pytest.importorskip("jax", minversion="0.8")
+jax = pytest.importorskip("jax")
 FLAG = "--xla_force_host_platform_device_count=4"
 X = np.random.default_rng(0).standard_normal((8, 8, 12), "f4")
 LENGTHS = np.arange(64).reshape(8, 8) % 12

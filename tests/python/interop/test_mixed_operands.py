@@ -7,7 +7,7 @@ import warnings
 import pytest
 
 np = pytest.importorskip("numpy")
-torch = pytest.importorskip("torch", minversion="2.6")
+torch = pytest.importorskip("torch")
 import spiraltorch as st  # noqa: E402
 
 # A, B and C are 4 x 4 operands, and L has four labels. `m` is the library.

@@ -112,7 +112,7 @@ def test_out_has_the_bits_of_numpy_in_every_float_dtype(given_to_numpy, dtype, c
         assert getattr(st.numpy, name)(a, *q, axis=axis, out=(out := ours[0, ...]), keepdims=keepdims) is out
         getattr(np, name)(a, *q, axis=axis, out=theirs[0, ...], keepdims=keepdims)
         np.testing.assert_array_equal(ours, theirs)
-        assert a.size not in given_to_numpy or "2.0" <= np.__version__ < "2.4"  # which round the ranks of narrow floats
+        assert a.size not in given_to_numpy
 
 
 @pytest.mark.parametrize("make_out", [lambda a: a[0], lambda a: np.zeros(3), lambda a: np.zeros((5, 7), "i4"),

@@ -15,8 +15,6 @@ def test_random_calls_give_what_pytorch_gives():
         pytest.skip("PyTorch is not installed")
     script = pathlib.Path(__file__).with_name("random_calls.py")
     ran = subprocess.run([sys.executable, "-W", "ignore", script, "2400"], capture_output=True, text=True, timeout=600, check=False)
-    if "Numpy is not available" in ran.stderr:
-        pytest.skip("this PyTorch does not support this NumPy version")
     assert ran.returncode == 0, ran.stdout + ran.stderr
     calls, *refused = map(int, re.findall(r"(\d+) (?:calls|refused)", ran.stdout))
     assert calls - sum(refused) >= 1800

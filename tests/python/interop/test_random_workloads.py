@@ -14,7 +14,6 @@ from unittest import mock
 import pytest
 from project_paths import ROOT
 
-pytest.importorskip("numpy", minversion="2")
 for peer in ("scipy", "bottleneck", "pandas", "polars", "pyarrow", "torch", "xarray", "astropy"):
     if importlib.util.find_spec(peer) is None:
         pytest.skip(f"{peer} is not installed", allow_module_level=True)

@@ -50,9 +50,7 @@ def test_schedules_are_pytorchs_and_resume(name, tmp_path):
     mine, reference = create(ours, SCHEDULERS[name]), create(theirs, SCHEDULERS[name])
     numpy.testing.assert_allclose(schedule(mine, range(10)), schedule(reference, range(10)), atol=1e-13)
     ours.save([mine.optimizer.state_dict(), mine.state_dict()], tmp_path / "states.pt")
-    states = [ours.load(tmp_path / "states.pt")]
-    if theirs.__version__ >= "2.7":  # older versions save other attributes
-        states.append(copy.deepcopy([reference.optimizer.state_dict(), reference.state_dict()]))
+    states = [ours.load(tmp_path / "states.pt"), copy.deepcopy([reference.optimizer.state_dict(), reference.state_dict()])]
     expected = schedule(reference, range(10, 20))
     for optimizer_state, state in states:
         resumed = create(ours, SCHEDULERS[name])
@@ -100,7 +98,7 @@ def test_weight_averaging(options):
     assert average(ours) == pytest.approx(average(theirs), abs=1e-5)
 
 
-@pytest.mark.skipif(theirs.__version__ < "2", reason="PyTorch 1 also resets a batch norm that does not track its statistics")
+@pytest.mark.skipif(theirs.__version__ < "2.16", reason="earlier releases of PyTorch may leave all submodules in training mode")
 def test_update_bn_averages_all_calls_of_batch_norms_only():
     def statistics(torch):
         nn = torch.nn

@@ -17,8 +17,6 @@ def theirs(name):
 
 
 def test_dlpack(name, theirs):
-    if name == "bool" and torch.__version__ < "2":
-        pytest.skip("PyTorch 1 has no bool in DLPack")
     ours = st.from_dlpack(theirs)
     assert ours.dtype.name == name and ours.tolist() == theirs.tolist()
     back = torch.from_dlpack(ours)
@@ -30,7 +28,7 @@ def test_checkpoints(name, theirs):
     torch.save([theirs, theirs.conj()], first)
     ours, conjugated = st.load(io.BytesIO(first.getvalue()))
     assert ours.dtype.name == name and ours.tolist() == theirs.tolist()
-    assert torch.__version__ < "2" or conjugated.tolist() == theirs.conj().resolve_conj().tolist()  # PyTorch 1 loses the conjugation
+    assert conjugated.tolist() == theirs.conj().resolve_conj().tolist()
     st.save(ours, second)
     back = torch.load(io.BytesIO(second.getvalue()))
     assert back.dtype is theirs.dtype and back.equal(theirs)

@@ -69,15 +69,12 @@ def test_load_takes_any_object_that_reads_and_seeks(format, weights_only, wrap, 
 
 
 def test_pytorchs_safe_loading_takes_ours(tmp_path):
-    """Release 1.13 is stricter than later ones, which also take floats, sets and bytes."""
     saved = {"w": st.nn.Parameter(st.arange(6).float().reshape(2, 3)), "lists": [(1, None), "κ", True, 2**40], "mask": st.arange(3) > 0,
-             "empty": st.zeros(2, 0, 3), "one": st.tensor(7)}
-    if not torch.__version__.startswith("1."):
-        saved |= {"rate": 0.5, "set": {1}, "raw": b"\xff", "dtype": st.float32}
+             "empty": st.zeros(2, 0, 3), "one": st.tensor(7), "rate": 0.5, "set": {1}, "raw": b"\xff", "dtype": st.float32}
     st.save(saved, tmp_path / "x.pt")
     found = torch.load(tmp_path / "x.pt", weights_only=True)
     assert isinstance(found["w"], torch.nn.Parameter) and found["mask"].dtype is torch.bool and found["empty"].shape == (2, 0, 3)
-    assert found.pop("dtype", torch.float32) is torch.float32
+    assert found.pop("dtype") is torch.float32
     assert all(each.tolist() == saved[name].tolist() if torch.is_tensor(each) else each == saved[name] for name, each in found.items())
     with zipfile.ZipFile(tmp_path / "x.pt") as archive:
         assert all((each.header_offset + 30 + len(each.filename) + len(each.extra)) % 64 == 0 for each in archive.infolist())
@@ -106,8 +103,6 @@ def test_what_pytorch_writes(options, tmp_path):
 
 
 def test_dtypes_that_tensors_lack_are_widened(tmp_path):
-    if not hasattr(torch, "float8_e8m0fnu"):
-        pytest.skip("this PyTorch lacks the float8 types")
     names = ["float8_e4m3fn", "float8_e4m3fnuz", "float8_e5m2", "float8_e5m2fnuz", "float8_e8m0fnu"]
     codes = torch.arange(256, dtype=torch.uint8).reshape(16, 16)
     saved = {name: codes.clone().view(getattr(torch, name)) for name in names}

@@ -10,10 +10,7 @@ import pytest
 import spiraltorch as st
 
 torch = pytest.importorskip("torch")
-try:
-    import torch.func as func
-except ImportError:
-    func = pytest.importorskip("functorch", reason="this PyTorch has no torch.func")
+func = torch.func
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 DATA = pathlib.Path("/usr/share/datasets/fashion-mnist")
@@ -69,7 +66,7 @@ def test_transforms_of_functions():
 
 
 def test_recorded_selections_keep_their_derivatives():
-    make_fx = pytest.importorskip("torch.fx.experimental.proxy_tensor", reason="this PyTorch has no make_fx").make_fx
+    make_fx = pytest.importorskip("torch.fx.experimental.proxy_tensor").make_fx
     x = torch.tensor([3.0, 1, 2])
     recorded = make_fx(lambda x: st.topk(x, 2).values)(x)
     assert func.jvp(recorded, (x,), (x,))[1].tolist() == [3, 2]
@@ -174,7 +171,6 @@ def test_arguments_are_read_as_by_the_plain_functions():
     assert st.torch.topk(x[0], 3, lengths=[2]).indices.tolist() == st.topk(x[0], 3, lengths=[2]).indices.tolist() == [0, 1, -1]
 
 
-@pytest.mark.skipif(not hasattr(torch.library, "custom_op"), reason="this PyTorch has no torch.library.custom_op; 2.4 and newer do")
 def test_compile_keeps_it_in_one_graph():
     operator = torch.ops.spiraltorch.select
     torch.library.opcheck(operator, (apart(4, 6), 0, 2, 1, True, True, "greatest", None))
@@ -193,7 +189,6 @@ def test_compile_keeps_it_in_one_graph():
             assert torch.equal(torch.autograd.grad(compiled(x), x)[0], wanted)
 
 
-@pytest.mark.skipif(not hasattr(torch.library, "custom_op"), reason="this PyTorch has no torch.library.custom_op; 2.4 and newer do")
 def test_compiled_transforms():
     x = torch.tensor([3.0, 1, 2])
     for transform in (func.jacfwd, func.jacrev):

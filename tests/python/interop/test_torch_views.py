@@ -25,7 +25,7 @@ def views():
             "as_strided": signal.as_strided((HUGE, 3000, 5), (0, 7, 2), 11), "scalar": torch.tensor(True).expand(HUGE, HUGE),
             "broadcast": torch.broadcast_tensors(halves[2:, None, None], torch.empty(HUGE, 64))[0], "small": halves[:2].expand(3, 2),
             "int8": torch.arange(5, dtype=torch.int8).expand(HUGE, 9, 5), "empty": signal[:0].expand(HUGE, 0),
-            "conjugate": torch.tensor([1 + 2j, 3j]).expand(HUGE, 64, 2).conj() if torch.__version__ >= "2" else signal[5:9],
+            "conjugate": torch.tensor([1 + 2j, 3j]).expand(HUGE, 64, 2).conj(),
             "parameter": torch.nn.Parameter(torch.ones(3).expand(HUGE, 64, 3))}
 
 

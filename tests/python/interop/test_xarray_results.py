@@ -11,7 +11,7 @@ xr = pytest.importorskip("xarray")
 @pytest.fixture(autouse=True)
 def without_numbagg():
     """Compiling its functions would take most of the time."""
-    with xr.set_options(**({"use_numbagg": False} if "use_numbagg" in xr.get_options() else {})):
+    with xr.set_options(use_numbagg=False):
         yield
 
 

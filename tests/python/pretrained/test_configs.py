@@ -12,7 +12,7 @@ import pytest
 import spiraltorch as st
 
 pytestmark = [pytest.mark.torch, pytest.mark.filterwarnings("ignore:.*which are left out")]
-transformers = pytest.importorskip("transformers", minversion="5", reason="transformers is not installed")
+transformers = pytest.importorskip("transformers", reason="transformers is not installed")
 
 import torch  # noqa: E402
 

@@ -14,7 +14,7 @@ import pytest
 
 import spiraltorch as st
 
-hub = pytest.importorskip("huggingface_hub", minversion="1", reason="huggingface_hub is not installed")
+hub = pytest.importorskip("huggingface_hub", reason="huggingface_hub is not installed")
 
 from huggingface_hub import constants  # noqa: E402
 

@@ -9,7 +9,7 @@ import pytest
 import spiraltorch as st
 
 pytestmark = [pytest.mark.torch, pytest.mark.filterwarnings("error::UserWarning:spiraltorch")]
-transformers = pytest.importorskip("transformers", minversion="5", reason="transformers is not installed")
+transformers = pytest.importorskip("transformers", reason="transformers is not installed")
 
 import torch  # noqa: E402
 from safetensors.torch import save_file  # noqa: E402

@@ -10,7 +10,7 @@ import pytest
 import spiraltorch as st
 
 pytestmark = pytest.mark.torch
-transformers = pytest.importorskip("transformers", minversion="5", reason="transformers is not installed")
+transformers = pytest.importorskip("transformers", reason="transformers is not installed")
 
 import tokenizers  # noqa: E402
 import torch  # noqa: E402

@@ -39,8 +39,8 @@ def run(code):
 
 @pytest.mark.parametrize("imports", ["import threadpoolctl, spiraltorch as st", "import spiraltorch as st, threadpoolctl"])
 def test_either_order_of_imports(imports):
-    if importlib.util.find_spec("threadpoolctl") is None or not hasattr(importlib.import_module("threadpoolctl"), "register"):
-        pytest.skip("needs threadpoolctl 3.2 or later")
+    if importlib.util.find_spec("threadpoolctl") is None:
+        pytest.skip("threadpoolctl is not installed")
     run(imports + CHECK)
 
 

@@ -63,8 +63,7 @@ def test_every_scipy_format(function):
             assert_leaves_out(function, matrix.asformat(layout))
         assert_leaves_out(function, matrix.tobsr((2, 2)))
         assert_leaves_out(function, [matrix[[row]] for row in range(4)])
-    if sparse.coo_array(SEEN[1]).ndim == 1:  # old versions of SciPy make a matrix with one row
-        assert_leaves_out(function, sparse.coo_array(SEEN[1]), SEEN[1])
+    assert_leaves_out(function, sparse.coo_array(SEEN[1]), SEEN[1])
     assert_leaves_out(function, sparse.csr_array(SEEN.shape), False)
 
 
@@ -78,7 +77,7 @@ def test_sparse_tensors(function, library):
         assert_leaves_out(function, dense[2].to_sparse(), SEEN[2])
         for other in (dense.to_sparse_csr(), dense.to_sparse_csc()) if library == "torch" else ():
             assert_leaves_out(function, other)
-        if library == "torch" and torch.__version__ >= "2":  # PyTorch 1.13 cannot list the entries of blocks
+        if library == "torch":
             assert_leaves_out(function, dense.to_sparse_bsr((2, 2)))
     held_out = torch.sparse_coo_tensor([[0, 1], [5, 6]], [1.0, 0.0], SEEN.shape)
     with pytest.raises(ValueError, match="leave_out: stores a 0.*for a tensor"):

@@ -215,7 +215,7 @@ def test_polars():
 
 
 def test_pandas_columns_that_arrow_backs():
-    pd = pytest.importorskip("pandas", minversion="2", reason="pandas 2 is not installed")
+    pd = pytest.importorskip("pandas", reason="pandas is not installed")
     x = pd.Series([LARGE + 1, None, LARGE + 2], dtype="int64[pyarrow]")
     found = st.topk(x, 1, by=pd.Series(["a", None, "a"], dtype="string[pyarrow]"))
     assert found.keys.tolist() == ["a", None] and found.values.tolist() == [[LARGE + 2], [None]]

@@ -145,7 +145,7 @@ def test_a_frame_is_not_joined_and_rounds_no_integer() -> None:
 
 @pytest.mark.parametrize("dtype", ["Float64", "Int32", "Int64", "float32[pyarrow]", "int64[pyarrow]"])
 def test_the_flag_reads_nullable_columns_in_place(dtype: str) -> None:
-    pd = pytest.importorskip("pandas", minversion="2.1")
+    pd = pytest.importorskip("pandas")
     if "pyarrow" in dtype:
         pytest.importorskip("pyarrow")
     x = pd.Series(np.random.default_rng(0).integers(1000, size=LONG + 1), dtype=dtype)
@@ -160,7 +160,7 @@ def test_the_flag_reads_nullable_columns_in_place(dtype: str) -> None:
 
 
 def test_the_flag_leaves_nan_that_is_not_null_to_pandas() -> None:
-    pd = pytest.importorskip("pandas", minversion="2.1")
+    pd = pytest.importorskip("pandas")
     values = np.arange(LONG, dtype="f8")
     values[9] = np.nan
     x = pd.Series(pd.arrays.FloatingArray(values, np.arange(LONG) == 5))

@@ -40,8 +40,6 @@ def in_library(library, frame):
         return frame
     table = pytest.importorskip("pyarrow").Table.from_pandas(frame)
     table = sys.modules["pyarrow"].concat_tables([table[:5], table[5:]])
-    if not hasattr(table, "__arrow_c_stream__"):
-        pytest.skip("this PyArrow exports no streams")
     return table if library == "pyarrow" else pytest.importorskip("polars").from_arrow(table, rechunk=False)
 
 
@@ -147,7 +145,7 @@ def test_categories_with_a_null(unused, dtype):
 
 @pytest.mark.parametrize("entries", [["a", "b", None, "c"], [1.5, -0.0, np.nan, 3], [4, 5, None, 6]])
 def test_each_chunk_may_have_its_own_dictionary(entries):
-    pa = pytest.importorskip("pyarrow", minversion="16")
+    pa = pytest.importorskip("pyarrow")
     first, second = pa.array(entries[:3]), pa.array(entries[::-1])
     chunks = [pa.DictionaryArray.from_arrays(pa.array(indices, pa.int8()), dictionary, safe=False)
               for indices, dictionary in (([1, None], first), ([0, 2], first), ([], second), ([2, 0, 1, 3], second), ([4], second))]

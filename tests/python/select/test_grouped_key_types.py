@@ -10,9 +10,9 @@ import pytest
 
 import spiraltorch as st
 
-pd = pytest.importorskip("pandas", minversion="2.2")
-pl = pytest.importorskip("polars", minversion="1.32")
-pa = pytest.importorskip("pyarrow", minversion="18")
+pd = pytest.importorskip("pandas")
+pl = pytest.importorskip("polars")
+pa = pytest.importorskip("pyarrow")
 assert_polars_equal = pytest.importorskip("polars.testing").assert_frame_equal
 
 ROWS, X = [1, 0, 2, 1, 0, 2, 1, 0], [5.0, 2, None, 4, 7, None, 1, None]  # the key number 2 is null in half of the tests

@@ -15,7 +15,6 @@ import spiraltorch.numpy
 
 METHODS = ["linear", "lower", "higher", "midpoint", "nearest", "inverted_cdf", "averaged_inverted_cdf", "closest_observation",
            "interpolated_inverted_cdf", "hazen", "weibull", "median_unbiased", "normal_unbiased"]
-ONE = 1 if np.lib.NumpyVersion(np.__version__) >= "2.0.0" else 1.0  # older versions have wrong ranks for an integer q
 
 
 def recorded(function, *args, **kwargs):
@@ -42,8 +41,8 @@ def test_random_calls(name, dtype):
         if "median" in name:
             assert_as_numpy(name, a, **options)
             continue
-        scale = 100 if "percentile" in name else ONE
-        q = [0.3 * scale, scale, np.float64(0.5), [0, ONE], random.random(3) * scale][random.integers(5)]
+        scale = 100 if "percentile" in name else 1
+        q = [0.3 * scale, scale, np.float64(0.5), [0, 1], random.random(3) * scale][random.integers(5)]
         assert_as_numpy(name, a, q, method=METHODS[random.integers(13)], **options)
 
 
@@ -194,15 +193,13 @@ def test_documentation():
 def test_nullable_series(library, dtype, items):
     module = pytest.importorskip(library)
     series = module.Series(items, dtype=dtype if library == "pandas" else getattr(module, dtype))
-    if np.asarray(series).dtype == object:
-        pytest.skip("this version of pandas gives NumPy objects")
     for name, *arguments in [("median",), ("nanmedian",), ("quantile", 0.25), ("nanpercentile", [25, 50])]:
         found, expected = (getattr(each, name)(series, *arguments) for each in (st.numpy, np))
         assert found.dtype == expected.dtype and np.array_equal(found, expected, equal_nan=True)
 
 
 def test_overwrite_input_spares_the_storage_that_pandas_shares():
-    series = pytest.importorskip("pandas", minversion="3").Series([3, 1, 2], dtype="m8[s]")
+    series = pytest.importorskip("pandas").Series([3, 1, 2], dtype="m8[s]")
     for median in (np.median, st.numpy.median):
         with pytest.raises(ValueError, match="read-only"):
             median(series[:], overwrite_input=True)

@@ -167,7 +167,7 @@ def test_padding_has_no_gradient(library):
     assert_rows(as_row(found), [expected(ROWS[0], 4)])
     found.values.backward(module.tensor([1.0, 2, 3, 4]))
     assert x.grad.tolist() == [0, 2, 1, 0, 3]
-    if module is not st and hasattr(module, "func"):  # PyTorch 2.0 or later
+    if module is not st:
         values, tangent = module.func.jvp(lambda x: topk(x, 4, nan="omit").values, (x.detach(),), (module.ones(5),))
         assert values[3].isnan() and tangent.tolist() == [1, 1, 1, 0]
         assert_rows(st.topk(module.tensor(ROWS).bfloat16(), 4, nan="omit"), [expected(row, 4) for row in ROWS])

@@ -91,7 +91,7 @@ def test_bits_and_getdata(white):
 
 
 def test_images_beside_tables():
-    pd, pa = pytest.importorskip("pandas"), pytest.importorskip("pyarrow", minversion="18")
+    pd, pa = pytest.importorskip("pandas"), pytest.importorskip("pyarrow")
     gray = Image.fromarray(np.array([[9, 1, 2], [3, 200, 5]], "u1"))
     assert st.quantile(gray, 0.5, weights=pa.table({"w": [0, 0, 0, 1, 1, 1]}).to_reader()) == 5
     assert st.median(gray, by=[gray, gray]).to_pandas(by=[gray, gray]).tolist() == [9, 1, 2, 3, 200, 5]

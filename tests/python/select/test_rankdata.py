@@ -38,7 +38,7 @@ def test_every_axis_and_layout(method):
 def test_scipy_has_the_same_ranks(method):
     stats = pytest.importorskip("scipy.stats")
     x = np.random.default_rng(1).standard_normal((4, 300)).round(1)
-    x[0, 0], x[1, 7], x[2, :2] = -np.inf, NAN, (np.inf, -0.0)  # SciPy 1.10 takes both infinities in a row for NaN
+    x[0, 0], x[1, 7], x[2, :2] = -np.inf, NAN, (np.inf, -0.0)
     for nan in ("propagate", "omit"):
         same(st.rankdata(x, 1, method=method, nan=nan), [stats.rankdata(row, method, nan_policy=nan) for row in x])
 

@@ -13,7 +13,7 @@ import spiraltorch as st
 
 pytestmark = pytest.mark.torch
 torch = pytest.importorskip("torch", reason="torch is not installed")
-proxy_tensor = pytest.importorskip("torch.fx.experimental.proxy_tensor", reason="this PyTorch has no make_fx")
+proxy_tensor = pytest.importorskip("torch.fx.experimental.proxy_tensor")
 try:
     from torch.func import functionalize, vmap
 except ImportError:
@@ -155,7 +155,7 @@ def test_on_the_device_meta():
 
 
 def test_fake_tensors():
-    fakes = pytest.importorskip("torch._subclasses", reason="this PyTorch has no fake tensors")
+    fakes = pytest.importorskip("torch._subclasses")
     with fakes.FakeTensorMode() as mode:
         x = mode.from_tensor(numbers(1))
         found = st.topk(x, 2)
@@ -184,7 +184,6 @@ def test_modes_that_only_look_on():
     assert seen == ["spiraltorch.select.default"]  # results are made without an operator, of which each takes torch a microsecond
 
 
-@pytest.mark.skipif(not hasattr(torch, "compile"), reason="this PyTorch has no torch.compile")
 def test_torch_compile():
     for function in (lambda x: st.topk(x * 2, 2).indices, lambda x: st.median(x * 2, 1)):
         compiled = torch.compile(function, backend="aot_eager")
@@ -192,11 +191,6 @@ def test_torch_compile():
             assert torch.equal(compiled(numbers(seed)), function(numbers(seed)))
 
 
-COMPILES = pytest.mark.skipif(not hasattr(getattr(torch, "compiler", None), "substitute_in_graph"),
-                              reason="this PyTorch cannot substitute a C function when compiling; 2.5 and newer can")
-
-
-@COMPILES
 @pytest.mark.parametrize("name", SELECTIONS)
 def test_selections_are_compiled_into_one_graph(name):
     torch.compiler.reset()  # all cases compile the same lambda, and Dynamo limits its recompilations
@@ -205,7 +199,6 @@ def test_selections_are_compiled_into_one_graph(name):
         assert same(compiled(numbers(seed)), SELECTIONS[name](numbers(seed) * 2))
 
 
-@COMPILES
 def test_strict_export_keeps_a_selection():
     class Model(torch.nn.Module):
         def forward(self, x):
@@ -216,7 +209,6 @@ def test_strict_export_keeps_a_selection():
     assert torch.equal(exported.module()(numbers(2)), st.topk(numbers(2), 2).values)
 
 
-@COMPILES
 def test_calls_that_do_not_compile_are_made_between_two_graphs():
     out = torch.zeros(4, 2), torch.zeros(4, 2, dtype=torch.int64)
     for words in ({"device": "cpu"}, {"out": out}):
@@ -226,7 +218,6 @@ def test_calls_that_do_not_compile_are_made_between_two_graphs():
         torch.compile(lambda x: st.topk(x * 2, 2.0), backend="aot_eager")(numbers(1))
 
 
-@COMPILES
 def test_a_compiler_that_was_there_first():
     code = ("import importlib, torch, torch._dynamo, spiraltorch as st\n"
             "importlib.reload(st)\n"

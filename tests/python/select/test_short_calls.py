@@ -76,7 +76,7 @@ def test_astropy_tables_beside_labeled_arguments():
 
 
 def test_a_pandas_series_of_structs_is_no_matrix():
-    pd, pa = pytest.importorskip("pandas", minversion="2"), pytest.importorskip("pyarrow")
+    pd, pa = pytest.importorskip("pandas"), pytest.importorskip("pyarrow")
     series = pd.Series(pd.arrays.ArrowExtensionArray(pa.array([{"price": 1.5, "volume": 900.0}])))
     with pytest.raises(TypeError, match="x: has structs"):
         st.median(series)

@@ -39,7 +39,7 @@ def test_quantiles_at_places_that_are_ranks(method):
 
 
 def test_the_closest_observation():
-    """Hyndman and Fan's third: half-way between two ranks, from 1, the even one. NumPy 1 took the odd one."""
+    """Hyndman and Fan's third: half-way between two ranks, from 1, the even one."""
     for n in range(1, 14):
         x = numpy.arange(1.0, n + 1)
         for m in range(1, 9):

@@ -21,7 +21,7 @@ def column_maker(library: str, dtype: str) -> Callable[[Items], Any]:
         return lambda items: module.array(items, dtype)
     if library == "polars":
         return lambda items: module.Series(items, dtype=getattr(module, name))
-    # pandas 1.5 converts a list that mixes small integers and large uint64 values to float64.
+    # As objects, small integers and large uint64 values never pass through float64.
     return lambda items: module.Series(np.array(items, dtype=object), dtype=name)
 
 

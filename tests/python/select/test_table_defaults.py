@@ -27,22 +27,6 @@ class Stream:
         return self._reader.__arrow_c_stream__()
 
 
-class OldDaskSeries:
-    """Like a Series of Dask 2022, it has no attribute `columns`, which later ones have."""
-
-    def __init__(self, s):
-        self._values = s.to_numpy()
-
-    def __dask_graph__(self):
-        return {}
-
-    def to_dask_array(self):
-        return need("dask.array").from_array(self._values)
-
-    def __array__(self, dtype=None, copy=None):
-        return self._values
-
-
 def chunked(s):
     array = need("pyarrow").array(s, from_pandas=True)
     return need("pyarrow").chunked_array([array[:3], array[3:]])
@@ -69,7 +53,6 @@ COLUMNS = {
     "nanoarrow": lambda s: need("nanoarrow").Array(chunked(s)),
     "duckdb": lambda s: relation(s.to_frame("x")),
     "dask": partitioned,
-    "old dask": OldDaskSeries,
     "xarray": lambda s: need("xarray").DataArray(s.to_numpy()),
 }
 FRAMES = {

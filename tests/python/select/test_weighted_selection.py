@@ -105,7 +105,6 @@ def test_rows_take_different_paths():
         st.median(x, 0, weights=np.zeros(N))
 
 
-@pytest.mark.skipif(int(np.__version__.partition(".")[0]) < 2, reason="weights need NumPy 2")
 @pytest.mark.parametrize("kind", WEIGHTS)
 def test_numpy_agrees(kind):
     random = np.random.default_rng(4)

@@ -54,8 +54,7 @@ def test_time_windows_have_the_bits_of_quantile(closed, center):
 
 @pytest.mark.parametrize(("closed", "center"), list(itertools.product(CLOSED, [False, True])))
 def test_pandas_agrees_on_windows(pd, closed, center):
-    has_old_ties = pd.__version__ < "2" and closed in ("left", "neither")  # these include earlier rows of the same time
-    series = pd.Series(X, DISTINCT if has_old_ties else TIED.astype("M8[ns]"))
+    series = pd.Series(X, TIED.astype("M8[ns]"))
     for window, min_periods in [("20s", None), ("5min", 30), (6, None), (7, 2)]:
         rolling = series.rolling(window, min_periods=min_periods, center=center, closed=closed)
         times = series.index if isinstance(window, str) else None

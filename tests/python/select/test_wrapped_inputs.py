@@ -7,7 +7,7 @@ import spiraltorch as st
 
 @pytest.mark.parametrize("index", [[7, 5, 9], list("xyz"), [[1, 1, 2], [30, 40, 50]]], ids=["integers", "strings", "two levels"])
 def test_row_labels_are_no_column(index):
-    narwhals, pd = pytest.importorskip("narwhals"), pytest.importorskip("pandas", minversion="2.2")
+    narwhals, pd = pytest.importorskip("narwhals"), pytest.importorskip("pandas")
     pa = pytest.importorskip("pyarrow")
     table = pd.DataFrame({"k": [0, 1, 0], "a": [0.1, 0.2, 0.5]}, index=index)
     frame = narwhals.from_native(table)

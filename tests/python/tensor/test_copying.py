@@ -201,7 +201,6 @@ def test_the_copy_argument_of_from_dlpack():
         st.from_dlpack(array, device="meta", copy=False)
 
 
-@pytest.mark.skipif(numpy.lib.NumpyVersion(numpy.__version__) < "2.1.0", reason="NumPy exports no read-only arrays")
 def test_from_dlpack_copies_a_read_only_array():
     array = numpy.frombuffer(bytes(8), "float32")
     assert st.from_dlpack(array).add_(1).tolist() == [1, 1] and array.tolist() == [0, 0]

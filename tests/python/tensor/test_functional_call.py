@@ -118,7 +118,7 @@ def maml_by_bilevel(first_order):
 @pytest.mark.parametrize("first_order", [False, True])
 def test_maml_matches_pytorch(first_order):
     torch = pytest.importorskip("torch", reason="PyTorch is not installed")
-    call = torch.func.functional_call if hasattr(torch, "func") else pytest.importorskip("torch.nn.utils.stateless").functional_call
+    call = torch.func.functional_call
     expected = maml(torch, call, first_order)
     assert abs(maml(torch, call, not first_order) - expected).max() > 0.01
     errors = [abs(found - expected).max() for found in (maml(st, functional_call, first_order), maml_by_bilevel(first_order))]

@@ -145,7 +145,7 @@ def test_a_refused_edit_changes_nothing(edit, error):
 
 @pytest.mark.torch
 def test_pytorch_refuses_the_same_edits():
-    torch = pytest.importorskip("torch", minversion="2.9")
+    torch = pytest.importorskip("torch")
     for edit, error in EDITS:
         assert names(edited(st, edit, error)[0]) == names(edited(torch, edit, error)[0]), edit
 

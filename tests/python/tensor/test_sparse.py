@@ -132,7 +132,7 @@ def test_other_formats_refuse_a_sparse_buffer(name, tmp_path):
 @pytest.mark.torch
 @pytest.mark.filterwarnings("ignore:.*[Ss]parse")
 def test_pytorch_exchanges_sparse_tensors():
-    torch = pytest.importorskip("torch", minversion="2.9")
+    torch = pytest.importorskip("torch")
     for arguments in ([[1, 0, 1], [0, 1, 0]], [1.0, 2, 3], (2, 3)), ([[2, 0]], [[1, 2], [3, 4]], (3, 2)), ([[], []], [], (2, 2)):
         ours, theirs = st.sparse_coo_tensor(*arguments), torch.sparse_coo_tensor(*arguments, check_invariants=True)
         assert torch.load(saved(ours)).to_dense().tolist() == theirs.to_dense().tolist()
