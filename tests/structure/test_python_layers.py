@@ -15,7 +15,7 @@ ROOT = "spiraltorch"
 
 # Top-level modules and subpackages, lowest first. Each may import only from the lines above its own.
 LAYERS = """
-    _engine _moved multiprocessing wgpu_native
+    _engine _moved _supported_versions multiprocessing wgpu_native
     capi causal kdsl torch
     _core
     _environment _inputs _jax_devices transformers

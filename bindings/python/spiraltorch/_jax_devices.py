@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from ._core.supported_versions import require_supported
+from ._supported_versions import require_supported
 
 jax: Any = importlib.import_module("jax")
 require_supported("jax")

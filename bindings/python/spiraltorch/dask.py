@@ -27,7 +27,7 @@ except ImportError as error:
     raise ImportError(f"spiraltorch.dask needs the package {missing}: pip install 'dask[array]'", name=missing) from error
 
 from ._core import units
-from ._core.supported_versions import require_supported
+from ._supported_versions import require_supported
 from ._inputs.table_defaults import LEFT_OUT, SELECTION, STATISTIC
 from ._partitioned import dask_groupby as groups, dask_rechunk, dask_topk as chunks, shards, two_pass_quantile as parts
 from ._partitioned.dask_lineage import calls_of_layers

@@ -25,11 +25,11 @@ import numpy as _np
 from ._core.declined import DECLINING_ERRORS as _DECLINING_ERRORS
 from ._core.declined import bypass as _bypass
 from ._core.downloads import warn_of_download as _warn_of_download
-from ._core.supported_versions import require_supported as _require_supported
 from ._select import numpy_top_k as _top_k
 from ._select.accepted_arrays import unwrapped as _unwrapped
 from ._select.numpy_functions import DEFAULT as _DEFAULT
 from ._select.numpy_functions import Function as _Function
+from ._supported_versions import require_supported as _require_supported
 
 if TYPE_CHECKING:
     from ._core.dtypes import ArrayLike

@@ -28,11 +28,11 @@ except ImportError as error:
     raise ImportError(f"spiraltorch.spark needs the package {missing}: pip install 'pyspark[sql]'", name=missing) from error
 
 from ._core import units
-from ._core.supported_versions import require_supported
 from ._partitioned import spark_tasks as tasks
 from ._partitioned.group_messages import merge
 from ._partitioned.partial_groups import GroupQuantiles
 from ._partitioned.value_counts import RANK_MARGIN, estimate_distinct, quantiles_of_counts
+from ._supported_versions import require_supported
 
 require_supported("pyspark")
 

@@ -24,7 +24,7 @@ import torch
 from torch.utils._python_dispatch import _get_current_dispatch_mode_stack
 
 from . import _engine as st
-from ._core.supported_versions import require_supported as _require_supported
+from ._supported_versions import require_supported as _require_supported
 
 if typing.TYPE_CHECKING:
     from ._engine import _Lengths, _NanChoice, _NanRule

@@ -16,7 +16,7 @@ import numpy as np
 
 from . import _engine
 from ._core import units
-from ._core.supported_versions import require_supported
+from ._supported_versions import require_supported
 
 if TYPE_CHECKING:
     from ._core.dtypes import ArrayLike

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from spiraltorch._accelerate import hooks, trial_process, trials
-from spiraltorch._core.supported_versions import version_of
+from spiraltorch._supported_versions import version_of
 
 PROGRAM = """
 import time, numpy, pandas, spiraltorch

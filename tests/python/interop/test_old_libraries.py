@@ -8,7 +8,7 @@ import sys
 import pytest
 from project_paths import ROOT
 
-from spiraltorch._core.supported_versions import MINIMUMS
+from spiraltorch._supported_versions import MINIMUMS
 
 MEDIANS = """
 import numpy, pandas, spiraltorch

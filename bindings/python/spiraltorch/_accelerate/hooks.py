@@ -25,7 +25,7 @@ import numpy as np
 from .. import _engine
 from .._core.declined import DECLINING_ERRORS, TOO_SMALL, Declined, bypass, reason_of
 from .._core.import_hooks import AfterImport
-from .._core.supported_versions import Version, version_of
+from .._supported_versions import Version, version_of
 from . import counts, trials
 from .prologue import Attempt, code_with_prologue
 from .trials import Private

@@ -11,8 +11,8 @@ import numpy as np
 
 from .. import _engine
 from .._core.declined import require
-from .._core.supported_versions import version_of
 from .._select.accepted_arrays import NUMBERS, NDArray, keeping_subclass
+from .._supported_versions import version_of
 from .trials import Private
 
 private = functools.partial(Private, (3, 1))

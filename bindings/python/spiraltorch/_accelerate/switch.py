@@ -10,7 +10,7 @@ import threading
 
 from .._core.exports import set_module
 from .._core.import_hooks import AfterImport
-from .._core.supported_versions import objection_to_age
+from .._supported_versions import objection_to_age
 from . import counts
 
 _LIBRARIES = ("numpy", "torch", "bottleneck", "pandas", "scipy", "astropy", "numbagg", "skimage")  # each has a file here

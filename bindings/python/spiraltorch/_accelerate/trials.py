@@ -17,8 +17,8 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from .._core.declined import Declined, bypass
-from .._core.supported_versions import Version, version_of, version_text
 from .._select.accepted_arrays import NDArray
+from .._supported_versions import Version, version_of, version_text
 
 Samples = Iterator[tuple[Any, ...]]  # the positional arguments of calls; a dictionary at the end has keyword arguments
 

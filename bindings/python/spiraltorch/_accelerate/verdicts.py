@@ -19,8 +19,8 @@ import time
 from collections.abc import Iterator
 from typing import IO
 
+from .._supported_versions import version_text
 from . import counts
-from .._core.supported_versions import version_text
 
 TRIAL_SECONDS = 300
 _MAX_BYTES = 1 << 16

@@ -25,7 +25,7 @@ def register_substitutes() -> None:
     """Register the substitutes with the compiler."""
     import importlib
 
-    from .supported_versions import objection_to_age
+    from .._supported_versions import objection_to_age
 
     torch: typing.Any = importlib.import_module("torch")
     if objection_to_age("torch"):  # an error would fail the program's own import of the compiler; each call causes a graph break instead

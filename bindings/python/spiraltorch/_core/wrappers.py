@@ -11,8 +11,8 @@ import importlib
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from .._supported_versions import require_supported
 from . import units
-from .supported_versions import require_supported
 
 
 class Contents(NamedTuple):

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from .._core import units, wrappers
-from .._core.supported_versions import objection_to_age, require_supported
+from .._supported_versions import objection_to_age, require_supported
 from . import arrow, arrow_inputs, kinds
 from .base import Input, NDArray
 from .columns import are_below

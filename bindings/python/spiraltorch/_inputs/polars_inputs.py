@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from .._core.supported_versions import require_supported
+from .._supported_versions import require_supported
 from . import arrow, arrow_inputs
 from .base import Input, NDArray
 from .tables import Table

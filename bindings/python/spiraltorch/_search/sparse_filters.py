@@ -6,9 +6,9 @@ import typing
 
 import numpy as np
 
-from .._core.supported_versions import require_supported
 from .._inputs.base import NDArray
 from .._inputs.kinds import tensor_package
+from .._supported_versions import require_supported
 
 # In these formats, stored zeros fill up blocks or diagonals. The user has not set them.
 _PADDED_FORMATS = ("bsr", "dia", "sparse_bsr", "sparse_bsc")

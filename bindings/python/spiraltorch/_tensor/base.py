@@ -11,7 +11,7 @@ from .._core.dtypes import DTYPES, DTypeLike, dtype as dtype, float32, numpy
 from .._core.errors import BoundsError
 from .._core.exports import set_module
 from .._core.printing import format_elements
-from .._core.supported_versions import require_supported
+from .._supported_versions import require_supported
 
 require_supported("numpy")
 

@@ -7,7 +7,7 @@ import pathlib
 import re
 from typing import Any, Callable, Mapping, Sequence
 
-from .._core.supported_versions import require_supported
+from .._supported_versions import require_supported
 from ._source import package
 
 _REPLACEMENT = "\ufffd"
