@@ -65,6 +65,10 @@ def main():
                         cases += 1
     # Pickling passes bytes by a format with "#", which Python 3.11 and 3.12 accept only from the right functions of the stable ABI.
     assert pickle.loads(pickle.dumps(st.topk(array.array("f", [1, 2]), 1).values)).tolist() == [2]
+    references = sys.getrefcount(None)  # Python 3.11 counts them, whichever headers built the module
+    for _ in range(1000):
+        st.set_num_threads(1)
+    assert sys.getrefcount(None) > references - 500
     for header in ("spiraltorch_python.h", "spiraltorch/rank.h"):
         assert os.path.isfile(os.path.join(st.get_include(), header)), header
     features = st._engine.features()

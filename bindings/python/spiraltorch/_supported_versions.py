@@ -30,6 +30,8 @@ MINIMUMS: dict[str, Version] = {
 
 @functools.cache
 def _parse_version(text: str) -> Version:
+    if text.startswith(("0+", "0.1.dev")):  # what versioneer and setuptools-scm give a checkout without tags
+        return ()
     return tuple(map(int, re.findall(r"\d+", text)[:2]))
 
 

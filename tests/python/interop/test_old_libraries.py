@@ -46,6 +46,7 @@ def run(program):
     ("pandas", "2.3.3", "numpy.median", ["pandas"]),
     ("numpy", "2.3.5", "", ["numpy", "pandas"]),
     ("numpy", "2.4.0rc1", "numpy.median pandas.Series.median", []),
+    ("pandas", "0+untagged.1.gabc123", "numpy.median pandas.Series.median", []),
     ("numpy", "unknown", "numpy.median pandas.Series.median", []),
 ])
 def test_the_flag_leaves_an_old_library_alone_and_says_so_once(library, version, accelerated, left_alone):

@@ -86,7 +86,7 @@ def test_the_stubs_are_of_what_is_there(mypy, tmp_path):
     # More cached functions, more calls of property, and a stub without a module.
     names += (r"spiraltorch\._\w+\.\w+\.(duration_dtype|seconds_per_tick|_label_kind|_parse|_keywords_of|may_have_gpu|_whole_length)",
               r"spiraltorch\._inputs\.adapter\.Numbers\.(dims|is_table|labels|unit)", "spiraltorch._statistics")
-    names += (r"spiraltorch\.xarray\._keeps_attrs", "spiraltorch._inputs.polars_inputs._exports_physical_types",
+    names += ("spiraltorch._inputs.polars_inputs._exports_physical_types",
               "spiraltorch._search.transactions._alias_class")
     # Named tuples with a __dict__, which a stub cannot mark as a disjoint base.
     names += (r"spiraltorch\.(_engine|_results\.grouped)\.Grouped(@base1)?", "spiraltorch._engine.TopK",
