@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 if(CMAKE_VERSION VERSION_LESS 4.4) # CMake's own message does not say how to get it
-    message(FATAL_ERROR "CMake ${CMAKE_VERSION} is too old: put 4.4 or later on the PATH. "
-        "Without root, run: python3 -m venv env && . env/bin/activate && pip install cmake")
+    message(FATAL_ERROR "CMake ${CMAKE_VERSION} is too old: put 4.4 or later on the PATH. Without root, run:\n"
+        " python3 -m venv env && . env/bin/activate && pip install cmake")
 endif()
 cmake_minimum_required(VERSION 4.4)
 include(cmake/st_find_compiler.cmake)

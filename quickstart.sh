@@ -75,3 +75,4 @@ fi
 sed -nE '/^CMake Warning/,/^(Call Stack|$)/s/^  //p' "$log"
 
 sh examples/demo.sh build/release/spiraltorch
+say_where_cmake_is

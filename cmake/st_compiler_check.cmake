@@ -14,7 +14,9 @@ block()
     set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
     try_compile(is_supported SOURCES "${CMAKE_CURRENT_LIST_DIR}/compiler_probe.c" COMPILE_DEFINITIONS -std=gnu23 NO_CACHE)
     if(NOT is_supported)
-        message(FATAL_ERROR "${compiler} is too old: set CC to GCC 16, Clang 22 or a current Xcode's Clang, and use a new build folder. "
-            "Debian has clang-22. Without root, run: micromamba create -p ~/gcc -c conda-forge gcc && export CC=~/gcc/bin/gcc")
+        # CMake does not wrap an indented line, so the commands can be pasted.
+        message(FATAL_ERROR "${compiler} is too old: set CC to GCC 16, Clang 22 or a current Xcode's Clang, and run cmake with --fresh, "
+            "or pip again. Debian has clang-22. Without root, get micromamba (https://mamba.readthedocs.io), and run:\n"
+            " micromamba create -p ~/gcc -c conda-forge gcc && export CC=~/gcc/bin/gcc")
     endif()
 endblock()

@@ -42,6 +42,12 @@ install_cmake() {
         --target "$tools_cmake" 'cmake>=4.4,<5'
 }
 
+say_where_cmake_is() {
+    case $(command -v cmake) in
+    "$tools_cmake"/*) echo "To run CMake yourself: export PATH=\"$tools_cmake/cmake/data/bin:\$PATH\"" ;;
+    esac
+}
+
 # For a script that leaves installing to another: selects the tools that need_build_tools has installed.
 use_build_tools() {
     find_compiler || true
@@ -66,6 +72,7 @@ warn_of_earlier_tools() {
 need_build_tools() {
     tools_missing=
     find_compiler || [ -n "${CC:-}" ] || tools_missing="clang-22 libc6-dev"
+    [ -z "$tools_missing" ] || command -v cc >/dev/null || tools_missing="$tools_missing gcc" # the manual compiles programs with cc
     has_ninja || tools_missing="$tools_missing ninja-build"
     # shellcheck disable=SC2086 # a list of words
     [ -z "$tools_missing" ] || need_packages $tools_missing || true
@@ -74,7 +81,8 @@ need_build_tools() {
     tools_status=0 tools_pip="Without root, run: python3 -m venv env && . env/bin/activate && pip install"
     if ! find_compiler; then
         echo "GCC 16 or Clang 22 is required, but ${CC:+CC=}${CC:-cc} is older, missing or cannot build a program. Set CC to one." \
-            "Without root, run: micromamba create -p ~/gcc -c conda-forge gcc && export CC=~/gcc/bin/gcc"
+            "Without root, get micromamba (https://mamba.readthedocs.io), and run:" \
+            "micromamba create -p ~/gcc -c conda-forge gcc && export CC=~/gcc/bin/gcc"
         tools_status=1
     fi
     if ! find_cmake; then
@@ -86,9 +94,6 @@ need_build_tools() {
         echo "Ninja is required, but is not on the PATH. $tools_pip ninja"
         tools_status=1
     fi
-    case $(command -v cmake) in
-    "$tools_cmake"/*) echo "To run this CMake yourself: export PATH=\"$tools_cmake/cmake/data/bin:\$PATH\"" ;;
-    esac
     warn_of_earlier_tools
     return "$tools_status"
 }

@@ -60,7 +60,7 @@ def test_it_installs_cmake_without_root(tmp_path):
     folder = "$HOME/.cache/spiraltorch/cmake/cmake/data/bin"
     pip = f'case "$*" in *"--target $HOME/.cache/spiraltorch/cmake cmake>="*) mkdir -p {folder}; cp "$HOME/bin/new" {folder}/cmake ;; esac'
     printed, calls = quickstart(tmp_path, cmake=OLD_CMAKE, python3=pip, new=MOCKS["cmake"])
-    assert "cmake" in calls and "is required" not in printed and "To run this CMake yourself: export PATH=" in printed
+    assert "cmake" in calls and "is required" not in printed and "Installing CMake from PyPI" in printed
 
 
 @pytest.mark.parametrize(("changes", "message"), [
