@@ -38,8 +38,8 @@ PACKAGE = "bindings/python/spiraltorch/"
 NODE_MODULES = CACHE / "web-lint/node_modules"
 C_SUFFIXES = (".c", *clang_tidy.HEADER_SUFFIXES)
 JAVASCRIPT_SUFFIXES = (".js", ".mjs", ".cjs", ".ts", ".mts", ".cts")
-# CUDA's C++, which is only complete with the text that the library generates. The tests compile it with NVRTC and for the emulator.
-GPU_FRAGMENTS = ("kernels/simt/", "tests/simt/builtins.h", "tests/simt/metal_builtins.h")
+# Clang cannot parse these alone: CUDA's C++, which the library completes at run time, and the replacements for GCC's intrinsics.
+NOT_FOR_CLANG = ("kernels/simt/", "tests/simt/builtins.h", "tests/simt/metal_builtins.h", "tests/support/emulated_avx")
 FILES_PER_BATCH = 40
 
 Job = Callable[[], list[str]]  # returns what is wrong, or "", for each of its checks
@@ -196,7 +196,7 @@ def main(arguments: Sequence[str]) -> int:
         plan.add("jarl check", ending_in(".R"))
         plan.add("shellcheck -x", [name for name in names if is_shell(name)])
         plan.add("clang-format-22 --dry-run -Werror", ending_in(*C_SUFFIXES))
-        plan.add_clang_tidy([name for name in ending_in(*C_SUFFIXES) if name not in unchanged and not name.startswith(GPU_FRAGMENTS)], pool)
+        plan.add_clang_tidy([name for name in ending_in(*C_SUFFIXES) if name not in unchanged and not name.startswith(NOT_FOR_CLANG)], pool)
 
         passed = failed = 0
         for complaint in (each for results in pool.map(lambda job: job(), plan.jobs) for each in results):

@@ -33,6 +33,7 @@
  */
 /* clang-format off */
 #ifndef __cplusplus
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): the argument is a type */
 #define ST_DTYPE_CASE(type, dtype) , type *: (dtype), const type *: (dtype), type (*)[]: (dtype), const type (*)[]: (dtype)
 #ifdef __GNUC__
 #define ST_DTYPE_OF(x) ((st_dtype)__extension__ _Generic(&(x)[0] ST_EACH_ELEMENT_TYPE(ST_DTYPE_CASE)))

@@ -20,10 +20,9 @@ extern char **environ;
 static char *read_file(const char *path, size_t *bytes) {
     FILE *const file = fopen(path, "rb");
     if (file == NULL) return NULL;
-    fseek(file, 0, SEEK_END);
-    *bytes = (size_t)ftell(file);
-    rewind(file);
-    char *content = malloc(*bytes + 1);
+    const long length = fseek(file, 0, SEEK_END) == 0 ? ftell(file) : -1;
+    *bytes = (size_t)length;
+    char *content = length >= 0 && fseek(file, 0, SEEK_SET) == 0 ? malloc(*bytes + 1) : NULL;
     if (content != NULL && fread(content, 1, *bytes, file) != *bytes) {
         free(content);
         content = NULL;

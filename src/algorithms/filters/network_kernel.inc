@@ -44,6 +44,7 @@ INLINE void NAMED(sort_bitonic)(ITEM *items, size_t n) {
     const size_t levels = (size_t)__builtin_ctzll(n), odd = n >> levels, parts = (size_t)1 << levels;
     ST_INVARIANT(n > 1 && odd <= 5);
     UNROLL_RUN for (size_t level = 1; level <= levels; level++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): n has `levels` factors of two */
         UNROLL_RUN for (size_t i = 0; i < n; i++) if (i / (n >> level) % 2 == 0) NAMED(order)(items, i, i + (n >> level));
     }
     UNROLL_RUN for (size_t i = 0; i < parts; i++) NAMED(sort)(items + i * odd, odd);

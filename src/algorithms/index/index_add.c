@@ -115,6 +115,7 @@ static st_status check_apart(const addition *of) {
     if (status != ST_OK) return status;
     for (int64_t i = 0; i < vectors->count && status == ST_OK; i++) {
         const char *name = vectors->names == NULL ? NULL : vectors->names[i];
+        /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): vectors without names have ids */
         const uint64_t key = name == NULL ? (uint64_t)vectors->ids[i] : st_hash64_of(name, strlen(name), 0);
         int64_t other = st_key_table_newest(table, key);
         while (other >= 0 && name != NULL && strcmp(name, vectors->names[other]) != 0) other = st_key_table_older(table, other);

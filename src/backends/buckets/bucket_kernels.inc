@@ -311,6 +311,7 @@ INLINE size_t filter_sized(size_t size, const char *elements, const uint16_t *bu
     uint16_t list[ST_BUCKET_BLOCK + UNROLLED];
     for (size_t first = 0; first < count; first += 64) inside[first / 64] = test_ranges(buckets + first, ranges, bound_count);
     const size_t listed = list_bits(inside, count, list);
+    /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): list_bits writes `listed` entries */
     for (size_t i = 0; i < listed; i++) memcpy(to + i * size, elements + list[i] * size, size);
     return listed;
 }

@@ -179,6 +179,7 @@ enum {
     FUNCTION(int, link_generation, nvmlDeviceGetMaxPcieLinkGeneration, , (void *device, unsigned *generation))                             \
     FUNCTION(int, link_lanes, nvmlDeviceGetMaxPcieLinkWidth, , (void *device, unsigned *lanes))
 
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): it declares a member */
 #define ST_DRIVER_MEMBER(result, member, symbol, hip, arguments) result(*member) arguments;
 typedef struct st_cuda_table {
     ST_CUDA_FUNCTIONS(ST_DRIVER_MEMBER)

@@ -81,6 +81,7 @@ enum { ST_READS_ALL = 0, ST_READS_INDICES, ST_READS_FACTORS, ST_READS_SOME = 4, 
 /* Whether a gradient is absent, sparse or dense. */
 enum { ST_NO_GRADIENT = 0, ST_SOME_ROWS, ST_WHOLE_GRADIENT };
 
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the members are ordered by purpose */
 struct st_value {
     st_tensor tensor;              /* must be the first member */
     st_tape *tape;                 /* for f32 and f64, the handle of that dtype; NULL: a parameter */

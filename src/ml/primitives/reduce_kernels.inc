@@ -26,6 +26,7 @@ static void add_total(const void *sums, void *to) {
 INLINE WIDE wide_sum(WIDE total, WIDE x) { return total + x; }
 INLINE WIDE wide_product(WIDE total, WIDE x) { return total * x; }
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): TOTAL is a type */
 #define REDUCTION(NAME, TOTAL, FOLD)                                                                                                       \
     INLINE void NAME##_into_lanes(size_t count, const T *x, TOTAL *restrict lanes) {                                                       \
         size_t i = 0;                                                                                                                      \
@@ -57,6 +58,7 @@ INLINE WIDE wide_product(WIDE total, WIDE x) { return total * x; }
     static void NAME##_columns(size_t count, const void *restrict from, void *restrict to) {                                               \
         for (size_t i = 0; i < count; i++) ((TOTAL *)to)[i] = FOLD(((TOTAL *)to)[i], (TOTAL)((const T *)from)[i]);                         \
     }
+/* NOLINTEND(bugprone-macro-parentheses) */
 #define REDUCTION_SLOTS(KIND, NAME)                                                                                                        \
     .reduce_block[KIND] = NAME##_block, .reduce_rows[KIND] = NAME##_rows, .reduce_columns[KIND] = NAME##_columns,
 

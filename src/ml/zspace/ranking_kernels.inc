@@ -16,7 +16,7 @@ enum { LANES = 64, STEP = 16, COLUMNS = 16 };
 /* What a candidate v is to an anchor u. With d for the distance: */
 typedef struct relation {
     float distance[LANES];
-    float pull[LANES]; /* the derivative of d by v is pull (v - u) + push v, */
+    float pull[LANES];        /* the derivative of d by v is pull (v - u) + push v, */
     float push[LANES];
     float push_anchor[LANES]; /* and that by u is pull (u - v) + push_anchor u */
 } relation;
@@ -54,7 +54,8 @@ static void turn_four(const float *const *points, size_t column, float (*turned)
  * The lanes' candidates by column, up to COLUMNS columns from `from` on. Lanes without one repeat the last. Four columns are
  * taken at a time, the last four perhaps overlapping those before.
  */
-static size_t turn(const st_ranking_points *points, const int64_t *rows, size_t count, size_t lanes, size_t from, float (*turned)[LANES]) {
+static size_t turn(const st_ranking_points *points, const int64_t *rows, size_t count, size_t lanes, size_t from,
+                   float (*turned)[LANES]) {
     const size_t width = points->cols - from < COLUMNS ? points->cols - from : COLUMNS;
     const float *starts[LANES];
     for (size_t l = 0; l < count; l++) starts[l] = points->data + (size_t)rows[l] * points->stride + from;
@@ -128,8 +129,8 @@ static void relate(const st_ranking_points *points, const float *anchor, float a
 }
 
 /* Writes a list's gradients by some candidates, each distance weighing `weights`, and adds to the anchor's. */
-static void write_gradients(const st_ranking_points *points, const float *anchor, const int64_t *rows, size_t count, const relation *to,
-                            const float *weights, float *restrict gradients, float *restrict of_anchor) {
+static void write_gradients(const st_ranking_points *points, const float *anchor, const int64_t *rows, size_t count,
+                            const relation *to, const float *weights, float *restrict gradients, float *restrict of_anchor) {
     const size_t cols = points->cols;
     float pushed = 0;
     for (size_t l = 0; l < count; l++) {
@@ -198,7 +199,8 @@ static float grade(const st_ranking_points *points, const int64_t *rows, size_t 
     for (size_t done = 0; done < positives; done += LANES) {
         const size_t here = positives - done < LANES ? positives - done : LANES;
         relate(points, anchor, anchor_gap, rows + 1 + done, here, &to);
-        for (size_t l = 0; l < here; l++) weights[l] = share * (float)(sum / ((double)st_exp(near - to.distance[l]) + sum));
+        for (size_t l = 0; l < here; l++)
+            weights[l] = share * (float)(sum / ((double)st_exp(near - to.distance[l]) + sum));
         for (size_t l = 0; l < here && importance != NULL; l++) weights[l] *= importance[done + l];
         write_gradients(points, anchor, rows + 1 + done, here, &to, weights, of_positives + done * cols, gradients);
     }

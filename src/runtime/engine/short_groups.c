@@ -92,6 +92,7 @@ static size_t bucket_cols(const batch_job *job, size_t bucket) {
 /* The rows of a full matrix, in whole vectors. */
 static size_t max_rows(const batch_job *job, size_t cols) {
     const size_t widest = job->rank == NULL && job->width > cols ? job->width : cols;
+    /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): a matrix has columns */
     return MATRIX_ELEMENTS / widest / 16 * 16;
 }
 

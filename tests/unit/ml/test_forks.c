@@ -56,14 +56,18 @@ static void *record_main(void *argument) {
     return NULL;
 }
 
+static int start(struct record *record, void (*main)(void *), void *argument) {
+    *record = (struct record){.main = main, .argument = argument};
+    return pthread_create(&record->thread, NULL, record_main, record);
+}
+
 static int32_t count_start(void *user, void **thread, void (*main)(void *), void *argument) {
     static struct record records[THREADS * (FORKS + 1)];
     (void)user;
     struct record *record = &records[atomic_fetch_add(&started_threads, 1)];
     *thread = record;
     atomic_fetch_add(&live_threads, 1);
-    *record = (struct record){.main = main, .argument = argument};
-    return pthread_create(&record->thread, NULL, record_main, record);
+    return start(record, main, argument);
 }
 
 static void count_join(void *user, void *thread) {
@@ -169,7 +173,7 @@ static void test_forks_during_calls(void **state) {
     assert_int_equal(st_context_create(&options, &owned), ST_OK);
     assert_int_equal(atexit(destroy_owned), 0);
     assert_true(answers_right(owned));
-    for (int i = 0; i < CALLERS; i++) assert_int_equal(start_and_wait(&callers[i], call_on_and_on, owned), 0);
+    for (int i = 0; i < CALLERS; i++) assert_int_equal(start(&callers[i], call_on_and_on, owned), 0);
     for (int i = 0; i < FORKS; i++) in_a_child(runs[i % kinds]);
     atomic_store(&stop, 1);
     for (int i = 0; i < CALLERS; i++) pthread_join(callers[i].thread, NULL);

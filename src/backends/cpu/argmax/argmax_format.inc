@@ -15,6 +15,7 @@
 INLINE scoring NAME(scoring_of)(const st_order *order) {
     const uint64_t top = (uint64_t)1 << (8 * SIZE - 1);
     const int descending = (int)(order->flip & 1), nan_first = order->nan_key == 0;
+    /* NOLINTNEXTLINE(clang-analyzer-deadcode.DeadStores): only some formats read it */
     const uint64_t float_flip = descending ? 0 : top;
     return (scoring){.flip = v_splat(SIZE, COMPARED == AS_INTEGER ? order->flip ^ (top - 1) : float_flip),
                      .lowest = v_splat(SIZE, COMPARED == AS_FLOAT ? top | order->infinity : top),

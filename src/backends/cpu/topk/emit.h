@@ -123,6 +123,7 @@ static size_t copy_range(const st_collection *job, const st_cpu_outputs *to) {
             found = 0;
             for (uint32_t i = 0; i < count; i++) {
                 columns[found] = i;
+                /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): load_keys writes `count` keys */
                 found += keys[i] - job->low <= job->high - job->low;
             }
         }

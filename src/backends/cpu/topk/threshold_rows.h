@@ -66,6 +66,7 @@ INLINE void store_group_bests_as(size_t size, comparison how, const st_order *or
 
     /* The columns after the last whole step may be the best ones, as in a rising row. */
     for (size_t at = bytes / step * step; at < bytes; at += VECTOR_BYTES) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): there is at least one group */
         char *const to = bests + at % (groups * size);
         vec v = v_comparable(size, how, &by, v_load(row + st_min(at, bytes - VECTOR_BYTES)));
         if (at + VECTOR_BYTES > bytes) /* no element may count for two groups */

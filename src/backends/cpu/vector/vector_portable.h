@@ -69,6 +69,7 @@ INLINE uint64_t m_bits_of_64(size_t size, vmask *masks) {
     if (!v_any(~all)) return UINT64_MAX;
     uint64_t bits = 0;
     if (size < 4) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): the masks have 64 lanes */
         for (size_t i = 0; i < 64; i++) bits |= (uint64_t)(((const uint8_t *)masks)[i * size] & 1) << i;
     } else {
         UNROLL for (size_t i = 0; i < 4 * size; i++) bits |= (uint64_t)v_lane_bits(size, masks[i]) << i * VECTOR_BYTES / size;
