@@ -48,7 +48,7 @@ static st_plan_answer answer_number(int64_t number) {
     memset(&answer, 0, sizeof answer);
     answer.choice.mk = (int32_t)number;
     answer.choice.segments = (int32_t)number;
-    answer.source = (int32_t)(number % 5);
+    answer.source = (int16_t)(number % 5);
     snprintf(answer.kernel, sizeof answer.kernel, "kernel/%040lld", (long long)number);
     answer.predicted_ns = (double)number;
     answer.workspace = (uint64_t)number;
