@@ -80,7 +80,7 @@ static void check_positions(const st_weight_kernels *kernels, size_t count, st_r
     double doubles[MAX_COUNT];
     uint32_t positions[MAX_COUNT + ST_SPARE_POSITIONS];
     fill_logits(count, random, floats, doubles);
-    const size_t hit = (size_t)st_random_below(random, count), nan_position = hit ^ 4 << st_random_below(random, 2);
+    const size_t hit = (size_t)st_random_below(random, count), nan_position = hit ^ 4U << st_random_below(random, 2);
     floats[hit] = 21;
     if (nan_position < count) set_signaling_nan(&floats[nan_position], &doubles[nan_position]);
     static const float ranges[][2] = {{21, INFINITY}, {21, 22}, {15, INFINITY}, {-10, 10}, {-30, 21}, {22, INFINITY}};

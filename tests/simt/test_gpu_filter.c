@@ -172,7 +172,7 @@ static void test_counts_of_held_rows(void **state) {
     const shape prefill = {8, 1, 4096, 2048, ST_TOPK, ST_F32};
     for (int is_tied = 0; is_tied < 2; is_tied++) {
         order = ST_UNSORTED;
-        const totals sum = run_default_plan(&prefill, is_tied ? ST_ROW_SPARSE : ST_DATA_NORMAL);
+        const totals sum = run_default_plan(&prefill, is_tied ? (int)ST_ROW_SPARSE : ST_DATA_NORMAL);
         order = ST_SORTED;
         assert_int_equal(counts.launches, 1);
         assert_string_equal(counts.of[0].name, "st_held_row");

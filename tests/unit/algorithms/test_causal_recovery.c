@@ -53,7 +53,7 @@ typedef struct service {
 
 static void open_service(service *self, int is_parallel, stage_kind kind, int64_t interval, const double effects[2], double threshold) {
     const st_causal_options options = {.struct_size = sizeof options, .threads = 8, .skip_threshold = threshold, .waking_ns = ms};
-    *self = (service){.kind = kind, .interval = interval, .backends = {{ms}, {ms}, {ms}}, .random = 1};
+    *self = (service){.kind = kind, .interval = interval, .backends = {{.latency = ms}, {.latency = ms}, {.latency = ms}}, .random = 1};
     CHECK(is_parallel ? st_causal_create_parallel(NULL, &options, &self->graph) : st_causal_create(NULL, &options, &self->graph));
     self->graph->clock = simulated_clock;
     now = 1000 * second;

@@ -143,7 +143,7 @@ static void test_every_algorithm_gives_the_order_of_first_appearance(void **stat
     unsigned turn = 0;
     for (key_kind kind = 0; kind < KEY_KINDS; kind++) {
         for (key_order order = 0; order < KEY_ORDERS; order++) {
-            const int32_t keys = key_counts[(kind + order) % 4];
+            const int32_t keys = key_counts[((int)kind + (int)order) % 4];
             st_key_codes result;
             int64_t count;
             make_column(kind, order, keys, (kind / 4 + order) % 2 != 0);
