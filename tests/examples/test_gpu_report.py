@@ -21,7 +21,7 @@ def test_the_cells_report_on_a_cuda_device(tmp_path) -> None:
     code = "\n".join("".join(cell["source"]) for cell in cells)
     changes = {
         "SOURCE = ''": "SOURCE = 'built'",  # as the documentation workflow does
-        r"assert run\('pip'.*\n.*\nassert install\(.*": "",  # the build is on the path
+        r"assert run\('pip'.*\n.*\n.*\nassert install\(.*": "",  # the build is on the path
         "'--gpu-report'": "'version'",  # tests/torch_cuda has its tests, since it needs PyTorch's runtime
         r"OPTIONS = .*": "OPTIONS = ['--only', 'subnormal/copy']",
         r"SHAPES = .*": "SHAPES = [(300, 9)]",
