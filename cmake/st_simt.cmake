@@ -8,7 +8,7 @@ if("${CMAKE_EXE_LINKER_FLAGS}" MATCHES "-static( |$)" OR NOT CMAKE_SYSTEM_NAME S
     set_target_properties(spiraltorch_objects PROPERTIES SOURCES "${sources}")
 else()
     set(ST_SIMT_FOUND ON)
-    st_define(ST_SIMT src/backends/simt/simt_backend.c src/backends/simt/simt_probe.c src/ml/primitives/gpu/accel_open.c
+    st_define(ST_SIMT src/backends/simt/simt_backend.c src/backends/simt/simt_probe.c
         src/runtime/engine/gpu_merge.c src/runtime/engine/simt_interop.c src/runtime/engine/version.c)
     if(NOT ST_PC_LIBRARIES MATCHES "-ldl")
         string(APPEND ST_PC_LIBRARIES " -ldl")

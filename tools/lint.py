@@ -39,7 +39,7 @@ NODE_MODULES = CACHE / "web-lint/node_modules"
 C_SUFFIXES = (".c", *clang_tidy.HEADER_SUFFIXES)
 JAVASCRIPT_SUFFIXES = (".js", ".mjs", ".cjs", ".ts", ".mts", ".cts")
 # Clang cannot parse these alone: CUDA's C++, which the library completes at run time, and the replacements for GCC's intrinsics.
-NOT_FOR_CLANG = ("kernels/simt/", "tests/simt/builtins.h", "tests/simt/metal_builtins.h", "tests/support/emulated_avx")
+NOT_FOR_CLANG = ("kernels/", "tests/simt/builtins.h", "tests/simt/metal_builtins.h", "tests/support/emulated_avx")
 FILES_PER_BATCH = 40
 
 Job = Callable[[], list[str]]  # returns what is wrong, or "", for each of its checks

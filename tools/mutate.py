@@ -11,7 +11,7 @@ In WGSL, it also changes arithmetic and drops barriers. Each such mutant is buil
 The files are edited in place and restored afterward, so use a scratch checkout. Example, after `sh ./test.sh medium`:
 
     python3 tools/mutate.py src/algorithms/rolling/*.c --sample 40 --tests 'rolling|moving'
-    python3 tools/mutate.py kernels/wgsl/*.wgsl --sample 40 --tests '^gpu-sim/(order|test_gpu_)' --budget 600
+    python3 tools/mutate.py kernels/select/*/*.wgsl --sample 40 --tests '^gpu-sim/(order|test_gpu_)' --budget 600
 """
 from __future__ import annotations
 

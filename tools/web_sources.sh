@@ -17,18 +17,18 @@ if command -v flock >/dev/null; then
 fi
 
 # Embed the WGSL kernels as st_wgsl.cmake does, but also without empty lines, and without the spaces that separate no two words or operators.
-# Lines that start with @ keep theirs, because gpu_source.c reads its directives by them.
+# Lines that start with @ keep theirs, because kernel_text.c reads its directives by them.
 spaces='/^@/!{ s/ *([][,;:(){}]) */\1/g; s/([[:alnum:]_]) ([=<>+*/%&|^!])/\1\2/g; s/([=<>+*/%&|^]) ([[:alnum:]_])/\1\2/g; }'
 mkdir -p "$work/texts"
-for text in kernels/wgsl/*.wgsl; do
+printf '#include "gpu_plan/kernel.h"\nconst struct st_gpu_file st_gpu_files[] = {\n' >"$work/texts.new"
+for text in kernels/select/*/*.wgsl kernels/fft/*.wgsl kernels/view/*.wgsl; do
     name=$(basename "$text" .wgsl)
-    case $name in
-    band* | merge) echo ;; # the package runs none of these
-    *) sed -E -e 's, *//.*,,; s/^ *//; /^$/d' -e "$spaces" "$text" ;;
-    esac >"$work/texts/new"
+    [ "$name" != merge ] || continue # the package runs neither merges nor bands
+    sed -E -e 's, *//.*,,; s/^ *//; /^$/d' -e "$spaces" "$text" >"$work/texts/new"
     cmp -s "$work/texts/new" "$work/texts/$name.wgsl" || cp "$work/texts/new" "$work/texts/$name.wgsl"
-    printf 'extern const char st_wgsl_%s[];\nconst char st_wgsl_%s[] = {\n#embed "%s"\n, 0};\n' "$name" "$name" "texts/$name.wgsl"
-done >"$work/texts.new"
+    printf '{"%s.wgsl", (const char[]){\n#embed "texts/%s.wgsl"\n, 0}},\n' "$name" "$name"
+done >>"$work/texts.new"
+echo '{}};' >>"$work/texts.new"
 cmp -s "$work/texts.new" "$work/texts.c" || cp "$work/texts.new" "$work/texts.c"
 
 # Exclude modules that browsers do not need, kernels for other CPUs, and drivers that are loaded at run time.
@@ -44,7 +44,7 @@ kernels=$(echo "$library" | grep -E "$fast" | grep -vE "$planning")
 common=$(echo "$library" | grep -vxF "$kernels
 $differing")
 # CPU selection needs none of these files, so ST_SMALL builds skip them to save compile time.
-large='^src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|ml)/|/(base/view|engine/gpus)\.c$|/(cpu_fft|gpu_fft|gpu)_model\.c$|/gpu_(defaults|substitutes)\.c$'
+large='^src/(core/(io|spectral|tensor)|backends/(gpu|simt|wgpu)|ml)/|/(base/view|engine/gpus)\.c$|/cpu_fft_model\.c$|/gpu_plan/(methods/|[^a])' # but absent_gpus.c
 core='web/src/selection.c web/src/quantiles.c'
 # The vector index without its files.
 search=$(find src/algorithms/nearest src/algorithms/index -name '*.c' | sort |

@@ -5,11 +5,13 @@
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "spiraltorch/measure.h"
 #include "support/lcg.h"
 
 void st_check_add(st_check_list *list, const char *name, st_dtype dtype, st_check_function *run, const void *parameters) {
+    if (list->count == ST_CHECK_MAX_CASES) abort(); /* the lists are fixed, so any run of the command shows this */
     st_check_case *added = &list->cases[list->count++];
     *added = (st_check_case){.run = run, .parameters = parameters, .dtype = dtype};
     snprintf(added->name, sizeof added->name, "%s%s%s", name, dtype != 0 ? "/" : "", dtype != 0 ? st_dtype_name(dtype) : "");

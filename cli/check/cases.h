@@ -30,6 +30,7 @@ typedef struct st_check_result {
 typedef struct st_check_target {
     st_context *context;
     const char *device; /* an id */
+    int32_t backend;    /* ST_BACKEND_* */
     int is_cpu, is_software, is_quick;
     int is_named; /* --only picks the cases, so --quick leaves out no family */
 } st_check_target;

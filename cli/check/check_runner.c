@@ -162,6 +162,7 @@ static st_status find_device(worker *w) {
     if (status == ST_OK && runner->device == NULL) status = list_default_devices(w, &defaults);
     if (status == ST_OK) status = find_named_device(w, runner->device != NULL ? runner->device : defaults.ids[0]);
     w->target.device = w->device.id;
+    w->target.backend = w->device.caps.backend;
     w->target.is_cpu = w->device.caps.backend == ST_BACKEND_CPU;
     w->device.reason[0] = '\0';
     pthread_mutex_lock(&runner->lock);

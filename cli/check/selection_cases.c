@@ -141,120 +141,26 @@ static void compare_rows(const arrays *a, const st_rank_request *request, st_che
 
 /* ---- kernel families ---- */
 
-/*
- * What a case is on a GPU, where each dtype compiles its own kernels. DEFAULT: plans pick it without a rule, so --quick runs it.
- * BASIC: it runs for every dtype, and not only for f32. LIST_LIMITS: see fill_list_limits.
- */
-enum { DEFAULT = 1, BASIC = 2, LIST_LIMITS = 4 };
-
-typedef struct selection {
-    const char *name;
-    int32_t kind, order;
-    int64_t rows, cols, k;
-    int32_t mk, mkd, two_passes;
-    int flags;
-    int32_t threads; /* or 0 for the planner's */
-} selection;
-
-/* For this shape the filter draws 128 elements, takes its bound from the 9th, and has a list of 2,415 (gpu_filter_sizes.c). */
-enum { LIMIT_ROWS = 6, LIMIT_COLS = 9001, LIMIT_K = 100, LIMIT_DRAWS = 128, LIMIT_DRAWN = 9, LIMIT_SLOTS = 2415 };
-
-/* The shapes are chosen so that a GPU runs the kernel that the name describes. */
-static const selection selections[] = {
-    {"topk/filter", ST_TOPK, ST_SORTED, 8, 5003, 100, ST_MK_SHARED, ST_MKD_FILTER, 0, DEFAULT | BASIC, 0},
-    {"topk/filter-2pass", ST_BOTTOMK, ST_SORTED, 8, 20011, 33, ST_MK_SHARED, ST_MKD_FILTER, 1, DEFAULT | BASIC, 0},
-    {"topk/filter-unsorted", ST_TOPK, ST_UNSORTED, 8, 20011, 2048, ST_MK_SHARED, ST_MKD_FILTER, 0, DEFAULT, 0},
-    {"topk/filter-limits", ST_TOPK, ST_SORTED, LIMIT_ROWS, LIMIT_COLS, LIMIT_K, ST_MK_SHARED, ST_MKD_FILTER, 0, DEFAULT | LIST_LIMITS, 0},
-    {"topk/held-row", ST_TOPK, ST_UNSORTED, 8, 1999, 700, ST_MK_SHARED, ST_MKD_FILTER, 0, DEFAULT, 64},
-    {"topk/heap", ST_TOPK, ST_SORTED, 8, 3001, 17, ST_MK_SHARED, ST_MKD_HEAP, 0, BASIC, 0},
-    {"topk/heap-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 17, ST_MK_SHARED, ST_MKD_HEAP, 1, 0, 0},
-    {"topk/kway", ST_TOPK, ST_SORTED, 8, 3001, 40, ST_MK_SHARED, ST_MKD_KWAY, 0, BASIC, 0},
-    {"topk/kway-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 40, ST_MK_SHARED, ST_MKD_KWAY, 1, 0, 0},
-    {"topk/lanes-heap", ST_TOPK, ST_SORTED, 8, 3001, 16, ST_MK_WARP, ST_MKD_WARP_HEAP, 0, DEFAULT | BASIC, 0},
-    {"topk/lanes-heap-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 16, ST_MK_WARP, ST_MKD_WARP_HEAP, 1, DEFAULT, 0},
-    {"topk/lanes-bitonic", ST_TOPK, ST_SORTED, 8, 3001, 16, ST_MK_WARP, ST_MKD_WARP_BITONIC, 0, BASIC, 0},
-    {"topk/lanes-bitonic-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 16, ST_MK_WARP, ST_MKD_WARP_BITONIC, 1, 0, 0},
-    {"topk/bitonic", ST_TOPK, ST_SORTED, 8, 3001, 64, ST_MK_BITONIC, ST_MKD_BITONIC, 0, DEFAULT | BASIC, 0},
-    {"topk/bitonic-2pass", ST_BOTTOMK, ST_SORTED, 4, 9001, 64, ST_MK_BITONIC, ST_MKD_BITONIC, 1, 0, 0},
-    {"topk/radix", ST_TOPK, ST_SORTED, 8, 5003, 300, ST_MK_RADIX, ST_MKD_AUTO, 0, DEFAULT | BASIC, 0},
-    {"topk/radix-2pass", ST_BOTTOMK, ST_SORTED, 4, 20011, 50, ST_MK_RADIX, ST_MKD_AUTO, 1, DEFAULT, 0},
-    {"topk/radix-unsorted", ST_TOPK, ST_UNSORTED, 8, 5003, 1000, ST_MK_RADIX, ST_MKD_AUTO, 0, DEFAULT, 0},
-    {"topk/radix-wide", ST_TOPK, ST_SORTED, 4, 40009, 9001, ST_MK_RADIX, ST_MKD_AUTO, 1, DEFAULT, 0},
-    {"median/filter", ST_MIDK, ST_SORTED, 8, 1201, 1, ST_MK_SHARED, ST_MKD_FILTER, 0, DEFAULT, 0},
-    {"median/filter-sampled", ST_MIDK, ST_SORTED, 8, 20011, 1, ST_MK_SHARED, ST_MKD_FILTER, 0, DEFAULT, 0},
-    {"median/filter-2pass", ST_MIDK, ST_SORTED, 8, 20011, 100, ST_MK_SHARED, ST_MKD_FILTER, 1, DEFAULT, 0},
-    {"median/radix", ST_MIDK, ST_SORTED, 8, 5003, 2, ST_MK_RADIX, ST_MKD_AUTO, 0, DEFAULT, 0},
-    {"median/radix-wide", ST_MIDK, ST_SORTED, 4, 40009, 1, ST_MK_RADIX, ST_MKD_AUTO, 1, DEFAULT | BASIC, 0},
-    {"median/network", ST_MIDK, ST_SORTED, 2003, 9, 1, ST_MK_BITONIC, ST_MKD_BITONIC, 0, DEFAULT | BASIC, 0},
-    {"median/bisection", ST_MIDK, ST_SORTED, 301, 99, 2, ST_MK_BITONIC, ST_MKD_BITONIC, 0, DEFAULT, 0},
-    {"sort/network", ST_BOTTOMK, ST_SORTED, 1001, 32, 32, ST_MK_BITONIC, ST_MKD_BITONIC, 0, DEFAULT, 0},
-    {"sort/bitonic", ST_TOPK, ST_SORTED, 8, 500, 500, ST_MK_BITONIC, ST_MKD_BITONIC, 0, DEFAULT, 0},
-    {"sort/bitonic-long", ST_BOTTOMK, ST_SORTED, 4, 9001, 9001, ST_MK_BITONIC, ST_MKD_BITONIC, 0, DEFAULT | BASIC, 0},
-    {"sort/radix", ST_TOPK, ST_SORTED, 4, 9001, 9001, ST_MK_RADIX, ST_MKD_AUTO, 0, DEFAULT | BASIC, 0},
-    {"sort/radix-wide", ST_BOTTOMK, ST_SORTED, 4, 20011, 20011, ST_MK_RADIX, ST_MKD_AUTO, 1, DEFAULT | BASIC, 0},
-};
-
-/* The column of one of the filter's draws, as in kernels/wgsl/sample.wgsl. */
-static int64_t drawn_column(int64_t cols, int64_t draws, int64_t draw) {
-    uint32_t hash = (uint32_t)(draw + 1) * 0x9e3779b9U;
-    hash = ((hash ^ (hash >> 15)) * 0x85ebca6bU) >> 20;
-    return draw * cols / draws + (hash * (cols / draws) >> 12);
-}
-
-/*
- * Rows of float32 in which the sample's bound lets through one candidate too few, just enough, a full list, and one too many. The
- * candidates lie at the row's end, and rise, so that those that a full list would lose belong to the result.
- */
-static void fill_list_limits(const arrays *a) {
-    static const int64_t counts[LIMIT_ROWS] = {LIMIT_K - 1, LIMIT_K - 1, LIMIT_K, LIMIT_K, LIMIT_SLOTS, LIMIT_SLOTS + 1};
-    const float rest = 1, drawn_rest = 2, bound = 1000;
-    for (int64_t row = 0; row < LIMIT_ROWS; row++) {
-        float *elements = (float *)(void *)a->input + row * LIMIT_COLS;
-        for (int64_t col = 0; col < LIMIT_COLS; col++) elements[col] = rest;
-        for (int64_t draw = 0; draw < LIMIT_DRAWS; draw++)
-            elements[drawn_column(LIMIT_COLS, LIMIT_DRAWS, draw)] = draw < LIMIT_DRAWN ? bound + (float)draw : drawn_rest;
-        for (int64_t col = LIMIT_COLS - 1 - row, count = LIMIT_DRAWN; count < counts[row]; col--) {
-            if (elements[col] != rest) continue;
-            elements[col] = bound + (float)col;
-            count++;
-        }
-    }
-}
-
-/*
- * Makes row 4, of finite numbers, mislead the GPU's filter, so that its fallback runs. Whatever the size of the sample, each of its
- * elements becomes the row's last in rank.
- */
-static void mislead_filter(const arrays *a, int32_t kind) {
-    enum { ROW = 4, MIN_DRAWS = 64 };
-    sort_row(a, ROW, kind == ST_TOPK);
-    const uint64_t last = input_at(a, ROW, a->sorted[a->cols - 1].index);
-    for (int64_t draws = MIN_DRAWS; draws <= a->cols / 8; draws *= 2)
-        for (int64_t draw = 0; draw < draws; draw++)
-            memcpy(a->input + (size_t)(ROW * a->cols + drawn_column(a->cols, draws, draw)) * a->format.size, &last, a->format.size);
-}
-
 static st_status check_selection(const st_check_target *target, const st_check_case *self, st_check_result *result) {
-    const selection *s = self->parameters;
-    const st_choice choice = {.mk = s->mk, .mkd = s->mkd, .use_2ce = s->two_passes, .wg = s->threads};
-    st_rank_request request;
+    const int32_t position = (int32_t)(intptr_t)self->parameters;
+    st_kernel_case found = {.struct_size = sizeof found};
+    const st_rank_request *request = &found.request;
+    const st_choice *choice = &found.choice;
     st_plan plan;
     arrays a;
-    st_rank_request_init(&request, s->kind, s->rows, s->cols, s->k);
-    request.dtype = self->dtype;
-    request.order = s->order;
-    st_status status = st_plan_with_choice(target->context, &request, target->device, &choice, &plan);
+    st_status status = st_kernel_case_at(position, &found, self->dtype, NULL);
+    if (status == ST_OK) status = st_plan_with_choice(target->context, request, target->device, choice, &plan);
     if (status != ST_OK) return status;
-    if (plan.choice.mk != s->mk || (s->mkd != ST_MKD_AUTO && plan.choice.mkd != s->mkd) || plan.choice.use_2ce != s->two_passes)
+    if (plan.choice.mk != choice->mk || (choice->mkd != ST_MKD_AUTO && plan.choice.mkd != choice->mkd) ||
+        plan.choice.use_2ce != choice->use_2ce)
         return st_check_conclude(result, ST_CHECK_SKIPPED, "the device would run %s instead", strrchr(plan.kernel, '/') + 1);
     snprintf(result->kernel, sizeof result->kernel, "%s", plan.kernel);
-    if (open_arrays(self->dtype, s->rows, s->cols, s->k, result, &a)) {
+    if (open_arrays(self->dtype, request->rows, request->cols, request->k, result, &a)) {
         const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = a.input, .values = a.values, .indices = a.indices};
         fill_input(&a, st_check_seed(self));
-        if (s->mkd == ST_MKD_FILTER) mislead_filter(&a, s->kind);
-        if (s->flags & LIST_LIMITS) fill_list_limits(&a);
-        status = st_execute_rank(target->context, &plan, &buffers);
-        if (status == ST_OK) compare_rows(&a, &request, result);
+        status = st_kernel_case_at(position, &found, self->dtype, a.input);
+        if (status == ST_OK) status = st_execute_rank(target->context, &plan, &buffers);
+        if (status == ST_OK) compare_rows(&a, request, result);
     }
     close_arrays(&a);
     return status;
@@ -330,15 +236,13 @@ static st_status check_band(const st_check_target *target, const st_check_case *
 void st_check_add_selections(const st_check_target *target, st_check_list *list) {
     static const st_dtype dtypes[] = {ST_F32, ST_F64, ST_BF16, ST_U8, ST_I64};
     static const int32_t passes[] = {1, 2};
-    enum { SELECTIONS = sizeof selections / sizeof selections[0], DTYPES = sizeof dtypes / sizeof dtypes[0] };
-    _Static_assert((SELECTIONS + 3) * DTYPES <= ST_CHECK_MAX_CASES / 2, "the list has space for the other cases");
-    const int dtype_count = target->is_quick ? 1 : DTYPES;
-    for (const selection *s = selections; s < selections + SELECTIONS; s++) {
-        if (target->is_cpu && (s->mkd == ST_MKD_KWAY || s->mkd == ST_MKD_WARP_BITONIC)) continue; /* only GPUs have them */
-        if (target->is_cpu && ((s->flags & LIST_LIMITS) || s->threads > 0)) continue;             /* and these */
-        const int is_wanted = !target->is_quick || target->is_named || (s->flags & DEFAULT);
-        const int count = target->is_cpu || (is_wanted && (s->flags & BASIC)) ? dtype_count : is_wanted;
-        for (int i = 0; i < count; i++) st_check_add(list, s->name, dtypes[i], check_selection, s);
+    const int dtype_count = target->is_quick ? 1 : (int)(sizeof dtypes / sizeof dtypes[0]);
+    st_kernel_case found = {.struct_size = sizeof found};
+    for (intptr_t position = 0; st_kernel_case_at((int32_t)position, &found, ST_F32, NULL) == ST_OK; position++) {
+        if (!(found.backends >> target->backend & 1)) continue;
+        const int is_wanted = !target->is_quick || target->is_named || (found.flags & ST_CASE_DEFAULT);
+        const int count = target->is_cpu || (is_wanted && (found.flags & ST_CASE_ALL_DTYPES)) ? dtype_count : is_wanted;
+        for (int i = 0; i < count; i++) st_check_add(list, found.name, dtypes[i], check_selection, (const void *)position);
     }
     for (int i = 0; i < dtype_count; i++) st_check_add(list, "median/quantiles", dtypes[i], check_quantiles, NULL);
     for (int i = 0; i < dtype_count; i++) st_check_add(list, "compact/1pass", dtypes[i], check_band, &passes[0]);
@@ -438,6 +342,12 @@ static st_status time_request(const st_check_target *target, const st_rank_reque
     free(expected);
     return status;
 }
+
+typedef struct selection {
+    const char *name;
+    int32_t kind;
+    int64_t rows, cols, k;
+} selection;
 
 /* The table gives the first shape. It grows while the device is fast enough, up to 64 MiB. */
 static const selection timings[] = {

@@ -21,7 +21,7 @@ const char st_kdsl_notes[] =
     "  penalty_if(mk == warp && tile > 99, 0.1)   penalizes candidates that meet the condition\n\n"
     "  fields:    mk mkd use_2ce (u2) wg kl ch tile ctile midk bottomk tile_cols radix segments algo\n"
     "  mk:        bitonic 0, shared 1, warp 2, radix 3; keep leaves any field undecided\n"
-    "  mkd:       auto 0, heap 1, kway 2, bitonic 3, warp_heap 4, warp_bitonic 5, filter 6\n"
+    "  mkd:       auto 0, heap 1, kway 2, bitonic 3, warp_heap 4, warp_bitonic 5, filter 6, portable 7\n"
     "  request:   r c k (rows, columns, k), kc, eb, threads, float, int, topk, midk_kind, bottomk_kind,\n"
     "             fft, matmul (only statements that mention it apply to matrix products)\n"
     "  device:    sg sgc lanes wgmax smem cu, cpu, wgpu, cuda, hip, mps, device(\"key\")\n"

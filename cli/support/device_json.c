@@ -18,6 +18,7 @@ void st_device_write_json(st_json_writer *json, const st_device_info *info) {
     st_json_member_integer(json, "max_workgroup", info->caps.max_workgroup);
     st_json_member_integer(json, "shared_mem", info->caps.shared_mem);
     st_json_member_integer(json, "compute_units", info->caps.compute_units);
+    st_json_member_integer(json, "architecture", info->caps.architecture);
     st_json_member_integer(json, "l2_cache", info->caps.l2_cache);
     st_json_member_integer(json, "l3_cache", info->caps.l3_cache);
     st_json_end_object(json);

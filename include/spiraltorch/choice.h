@@ -24,7 +24,8 @@ enum {
     ST_MKD_BITONIC = 3,
     ST_MKD_WARP_HEAP = 4,
     ST_MKD_WARP_BITONIC = 5,
-    ST_MKD_FILTER = 6
+    ST_MKD_FILTER = 6,
+    ST_MKD_PORTABLE = 7 /* like ST_MKD_AUTO, but without the handwritten kernels of CUDA and HIP */
 };
 
 typedef struct st_choice {

@@ -31,6 +31,7 @@ typedef struct st_device_caps {
     int64_t l2_cache;
     int64_t l3_cache;
     double bandwidth;
+    int64_t architecture; /* CUDA: the compute capability, such as 90. HIP: the gfx version in hexadecimal, such as 0x90a. Else 0. */
 } st_device_caps;
 
 /*

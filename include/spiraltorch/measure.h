@@ -174,6 +174,26 @@ ST_API int64_t st_tuner_wrong(const st_tuner *tuner);
 /* The nanoseconds that the device model predicts, or 0: st_survey_model's predict, with a tuner as user. */
 ST_API double st_tuner_predict(void *tuner, const st_survey_cell *cell, const st_choice *choice);
 
+/* On a GPU, default plans run a case's kernels; and they differ enough between dtypes to be checked for each. */
+enum { ST_CASE_DEFAULT = 1, ST_CASE_ALL_DTYPES = 2 };
+
+/* A small selection that runs one of the library's kernels, with st_plan_with_choice. `spiraltorch check` runs them all. */
+typedef struct st_kernel_case {
+    uint32_t struct_size; /* sizeof(st_kernel_case), set by the caller */
+    uint32_t backends;    /* a bit for each ST_BACKEND_* that has the kernel */
+    const char *name;     /* static, such as "topk/filter" */
+    st_rank_request request;
+    st_choice choice;
+    uint32_t flags; /* ST_CASE_* */
+} st_kernel_case;
+
+/*
+ * Writes the case at a position from 0, for elements of a dtype. `input` is NULL, or the request's contiguous rows, already filled. Some of
+ * them are then overwritten with data that sends the kernel down its rare paths.
+ * Errors: ST_E_RANGE beyond the last case, ST_E_ARGUMENT. Thread-safe.
+ */
+ST_API st_status st_kernel_case_at(int32_t position, st_kernel_case *found, st_dtype dtype, void *input);
+
 #ifdef __cplusplus
 }
 #endif

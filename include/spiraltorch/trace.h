@@ -30,7 +30,7 @@ typedef struct st_trace {
     char kernel[64];       /* the kernel that started the last call, as in st_plan, after any change by online autotuning */
     char next_kernel[64];  /* the kernel that took over in the first call that switched; "" if none did */
     char reason[128];      /* why, such as "rows are ascending" or "33% of the elements are NaN" */
-    char paths[1024];      /* set by st_trace_end: the fast paths that ran, such as "bands/blocks rank/row_sort"; up to 64, as fit */
+    char paths[1024];      /* set by st_trace_end: up to 64 fast paths and GPU methods that ran, such as "bands/blocks rank/row_sort" */
 } st_trace;
 
 /*

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // interpolate.h - quantiles from selected elements, with one thread per row. WGSL has no float64, so only CUDA and HIP have this kernel.
 // Its operations are those of src/core/rank/quantile.c in the same order, so the results have the CPU's bits.
-// src/backends/gpu/quantile_program.c fills in the parameters.
+// src/backends/gpu/select/quantile_program.c fills in the parameters.
 
 typedef unsigned long long u64;
 typedef long long i64;
@@ -200,42 +200,50 @@ ST_FN u32 count_numbers(Dtype dtype, const void *array, u64 first, u32 cols) {
     return low;
 }
 
-extern "C" __global__ void __launch_bounds__(WG, 1) st_main(const u32 *__restrict__ selected, const __grid_constant__ Numbers numbers,
-                                                            const u32 *, u32 *__restrict__ values, u32 *counts, u32 *, u32 *) {
-    const u64 row = (blockIdx.x + u64(blockIdx.y) * numbers.groups_x) * WG + threadIdx.x, first = row * numbers.width;
-    if (row >= numbers.rows) return;
+struct Parameters { // st_gpu_interpolation
+    u32 rows, cols, groups_x, width, method, dtype, result_dtype, has_counts, omits_nan, values_base, row_stride, quantile_stride, count,
+        unused;
+    struct {
+        double q;
+        u32 offset, number;
+    } quantiles[8];
+};
 
-    const Dtype dtype = {numbers.lo}, result = {numbers.hi};
-    const bool has_counts = numbers.flags & FLAG_COUNTS, omits_nan = numbers.flags & FLAG_OMITS_NAN;
+extern "C" __global__ void __launch_bounds__(WG, 1) st_main(const u32 *__restrict__ selected, const __grid_constant__ Parameters given,
+                                                            const u32 *, u32 *__restrict__ values, u32 *counts, u32 *, u32 *) {
+    const u64 row = (blockIdx.x + u64(blockIdx.y) * given.groups_x) * WG + threadIdx.x, first = row * given.width;
+    if (row >= given.rows) return;
+
+    const Dtype dtype = {given.dtype}, result = {given.result_dtype};
+    const bool has_counts = given.has_counts, omits_nan = given.omits_nan;
 
     // n is the number of elements to take the quantiles of, or 0 if the result is NaN.
-    u32 n = numbers.cols;
+    u32 n = given.cols;
     if (dtype.code < I8 && !has_counts) {
         if (omits_nan) {
             n = count_numbers(dtype, selected, first, n);
-        } else if (dtype.is_nan(dtype.load(selected, first + numbers.width - 1))) {
+        } else if (dtype.is_nan(dtype.load(selected, first + given.width - 1))) {
             n = 0;
         }
     }
 
-    for (u32 i = 0; i < numbers.k; i++) {
-        const vec4<u32> words = numbers.extra[i];
-        u32 offset = words.z;
+    for (u32 i = 0; i < given.count; i++) {
+        u32 offset = given.quantiles[i].offset;
         if (has_counts) {
             const u32 *window = counts + 2 * (first + offset);
-            n = omits_nan || window[0] == numbers.cols ? window[0] : 0;
+            n = omits_nan || window[0] == given.cols ? window[0] : 0;
             offset -= window[1];
         }
 
         u64 element = result.element_of(bitcast<double>(NAN_BITS));
         if (n > 0) {
-            const Place place = place_of(numbers.kind, bitcast<double>(words.x | u64(words.y) << 32), n);
+            const Place place = place_of(given.method, given.quantiles[i].q, n);
             const u64 index = first + u32(offset + place.rank);
             element = dtype.load(selected, index);
             if (place.weight > 0 || result.code != dtype.code)
                 element = result.element_of(between(dtype, element, dtype.load(selected, index + (place.weight > 0)), place.weight));
         }
 
-        result.store(values, numbers.values_base + row * numbers.values_stride + u64(words.w) * numbers.indices_stride, element);
+        result.store(values, given.values_base + row * given.row_stride + u64(given.quantiles[i].number) * given.quantile_stride, element);
     }
 }

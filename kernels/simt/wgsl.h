@@ -15,6 +15,9 @@
 #ifndef ST_CHECKED_INDEX // the emulator reports one beyond an array's end
 #define ST_CHECKED_INDEX(index, count) index
 #endif
+#ifndef ST_DYNAMIC_SHARED // declares the array of SHARED_BYTES that a launch gives to each block; the emulator has its own
+#define ST_DYNAMIC_SHARED(type, name) extern __shared__ __attribute__((aligned(16))) type name[]
+#endif
 #define ST_FN __device__ __forceinline__
 #define ST_CONSTANT __host__ __device__ constexpr // what constants may be made of
 

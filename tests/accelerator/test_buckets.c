@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * test_buckets.c - the map of kernels/wgsl/buckets.wgsl by itself, for float32. Whole selections meet the seams between its linear
+ * test_buckets.c - the map of kernels/select/filter/buckets.wgsl by itself, for float32. Whole selections meet the seams between its linear
  * stretches too rarely.
  */
 #include <stdio.h>
 #include <string.h>
 
-#include "gpu/gpu_kernels.h"
+#include "gpu_plan/kernel.h"
+#include "own_kernel.h"
 #include "primitives/gpu/accel_queue.h"
 #include "twins.h"
 
@@ -68,17 +69,12 @@ static const char trial[] =
 static void test_a_bucket_has_the_entries_of_its_range(void **state) {
     (void)state;
     static char wgsl[TEXT_BYTES];
-    assert_true(snprintf(wgsl, sizeof wgsl, "%s%s%s", surroundings, trial, st_wgsl_buckets) < TEXT_BYTES);
+    assert_true(snprintf(wgsl, sizeof wgsl, "%s%s%s", surroundings, trial, st_gpu_file_text("buckets.wgsl")) < TEXT_BYTES);
     const twin faults = random_twin(ST_I32, 1, 1, SHAPE((int64_t)GROUPS * THREADS));
     const size_t bytes = (size_t)faults.count * sizeof(int32_t);
-    st_launch_kernel kernel = {.threads = THREADS, .writable = 1, .spans = 1};
-    const st_launch launch = {.kernel = &kernel, .groups = {GROUPS, 1}, .spans = {{faults.array.buffer->handle, 0, bytes}}};
-    OK(gpu->launcher->compile(gpu->driver, "test", wgsl, &kernel));
-    OK(st_accel_lock(gpu));
-    OK(st_accel_unlock(gpu, st_accel_enqueue(gpu, &launch, &(st_accel_parameters){0}, 1, 1, &faults.array.buffer)));
+    OK(enqueue_own_kernel(gpu, wgsl, GROUPS, THREADS, faults.array.buffer, bytes));
     memset(faults.memory, 0, bytes);
     expect_same("faults", faults, 0, 0);
-    gpu->launcher->release(gpu->driver, &kernel);
 }
 
 int main(void) {

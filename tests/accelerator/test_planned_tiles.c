@@ -33,10 +33,11 @@ static st_plan multiply(const product *x, st_context *planner) {
     OK(st_accel_copy(gpu, &zero, &x->out.array));
     OK(st_accel_finish(gpu));
     OK(st_accel_product(gpu, &(st_accel_product_call){.a = &x->a.array, .b = &x->b.array, .out = &x->out.array}));
-    const st_accel_kernel *ran = (const void *)((const char *)gpu->launches[0].kernel - offsetof(st_accel_kernel, compiled));
-    assert_int_equal(ran->variant.threads, plan.choice.wg);
-    assert_int_equal(ran->variant.sums, plan.choice.kl);
-    assert_int_equal(ran->variant.depth, plan.choice.ctile);
+    st_accel_variant ran;
+    memcpy(&ran, gpu->launches[0].kernel->variant.own, sizeof ran);
+    assert_int_equal(ran.threads, plan.choice.wg);
+    assert_int_equal(ran.sums, plan.choice.kl);
+    assert_int_equal(ran.depth, plan.choice.ctile);
     return plan;
 }
 

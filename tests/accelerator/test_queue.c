@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "own_kernel.h"
 #include "primitives/gpu/accel_queue.h"
 #include "twins.h"
 
@@ -157,14 +158,9 @@ static void test_min_max_and_clamp_keep_their_type(void **state) {
                                "}\n";
     const float wanted[] = {0.75f, 2.5f, 0, 0.75f, 1, -1.5f, 0.75f, 2.25f, -1, 0, 2, -1};
     const twin x = twin_of(ST_F32, (float[12]){0.75f, 2.5f, -1.5f}, SHAPE(12));
-    st_launch_kernel kernel = {.threads = 3, .writable = 1, .spans = 1};
-    const st_launch launch = {.kernel = &kernel, .groups = {1, 1}, .spans = {{x.array.buffer->handle, 0, sizeof wanted}}};
-    OK(gpu->launcher->compile(gpu->driver, "test", wgsl, &kernel));
-    OK(st_accel_lock(gpu));
-    OK(st_accel_unlock(gpu, st_accel_enqueue(gpu, &launch, &(st_accel_parameters){0}, 1, 1, &x.array.buffer)));
+    OK(enqueue_own_kernel(gpu, wgsl, 1, 3, x.array.buffer, sizeof wanted));
     memcpy(x.memory, wanted, sizeof wanted);
     expect_same("results", x, 0, 0);
-    gpu->launcher->release(gpu->driver, &kernel);
 }
 
 static int refusals; /* of the next allocations */

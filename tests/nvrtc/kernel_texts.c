@@ -12,14 +12,14 @@
 #include <string.h>
 
 #include "device/caps.h"
-#include "device/gpu_defaults.h"
-#include "gpu/band_program.h"
-#include "gpu/fft_program.h"
-#include "gpu/gpu_kernels.h"
-#include "gpu/gpu_program.h"
-#include "gpu/merge_program.h"
-#include "gpu/quantile_program.h"
-#include "gpu/view_program.h"
+#include "gpu/band/band_program.h"
+#include "gpu/fft/fft_program.h"
+#include "gpu/select/merge_program.h"
+#include "gpu/select/quantile_program.h"
+#include "gpu/view/view_program.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/planner.h"
+#include "gpu_plan/program.h"
 #include "rank/request.h"
 #include "simt/kernel_source.h"
 #include "spectral/fft_request.h"
@@ -28,7 +28,7 @@ enum { MOST_TEXTS = 4096, MOST_BYTES = 1 << 20, MOST_TRIES = 20000, LONG_ROW = 1
 
 static uint64_t random_state;
 static uint32_t lanes = 32;
-static int is_wgsl;
+static int is_wgsl, is_translated;
 
 static uint32_t random_below(uint32_t end) {
     random_state = random_state * 6364136223846793005u + 1442695040888963407u;
@@ -60,7 +60,8 @@ static st_gpu_limits limits_of(uint64_t binding_bytes) {
                            .groups = 65535,
                            .lanes = lanes,
                            .units = compute_units(),
-                           .offset_alignment = 256};
+                           .offset_alignment = 256,
+                           .backend = is_wgsl || is_translated ? 0 : ST_BACKEND_CUDA};
 }
 
 /* A program for packed rows, of which a binding holds so many bytes. */
@@ -212,18 +213,19 @@ static int other_program(int number, st_gpu_program *program) {
 /* ---- files ---------------------------------------------------------------------------------------------------------- */
 
 static int save(const char *folder, int number, const st_gpu_variant *variant) {
-    static char text[MOST_BYTES];
-    size_t length;
-    if ((is_wgsl ? st_gpu_source : st_simt_source)(variant, text, sizeof text, &length) != ST_OK) {
-        fprintf(stderr, "%s: %s\n", st_gpu_kernel_name(variant->kernel), st_last_message());
+    static char wgsl[MOST_BYTES], cpp[MOST_BYTES];
+    st_gpu_text text = st_gpu_write(variant, wgsl, sizeof wgsl);
+    if (text.status == ST_OK && !is_wgsl) text = st_simt_source(&text, cpp, sizeof cpp);
+    if (text.status != ST_OK) {
+        fprintf(stderr, "%s: %s\n", variant->kernel->name, st_last_message());
         return 0;
     }
     char path[4096];
-    snprintf(path, sizeof path, "%s/%04d-%s-%u%s.%s", folder, number, st_gpu_kernel_name(variant->kernel), variant->bits,
-             variant->by_hand ? "-hand" : "", is_wgsl ? "wgsl" : "cu");
+    snprintf(path, sizeof path, "%s/%04d-%s-%u%s.%s", folder, number, variant->kernel->name, variant->bits,
+             variant->kernel->handwritten != NULL ? "-hand" : "", is_wgsl ? "wgsl" : "cu");
     FILE *file = fopen(path, "w");
     if (file == NULL) return 0;
-    const int whole = fwrite(text, 1, length, file) == length;
+    const int whole = fwrite(text.bytes, 1, text.length, file) == text.length;
     return fclose(file) == 0 && whole;
 }
 
@@ -232,7 +234,6 @@ static int save_random(const char *folder, int wanted) {
     static st_gpu_variant seen[MOST_TEXTS];
     for (int found = 0; found < wanted;) {
         if (!random_program(&program)) continue;
-        st_simt_choose_sweeps(&program);
         for (uint32_t i = 0; i < program.count && found < wanted; i++) {
             int known = 0;
             for (int j = 0; j < found && !known; j++) known = memcmp(&seen[j], &program.steps[i].variant, sizeof seen[j]) == 0;
@@ -244,28 +245,22 @@ static int save_random(const char *folder, int wanted) {
     return 1;
 }
 
-/* Each kernel as it is composed, and by hand where one of many requests needs it so. */
+/* Each kernel once. tests/support/gpu_kernels.py knows which there are. */
 static int save_kinds(const char *folder) {
     static st_gpu_program program;
-    int seen[ST_GPU_KERNEL_STRIDED_COPY + 1][2] = {{0}}, found = 0, whole = 1;
-    for (int turn = 0; turn < MOST_TRIES && found < 2 * ST_GPU_KERNELS; turn++) {
+    static const st_gpu_kernel *seen[MOST_TEXTS];
+    int found = 0;
+    for (int turn = 0; turn < MOST_TRIES; turn++) {
+        is_translated = turn % 2;
         if (!other_program(turn, &program)) continue;
-        for (int by_hand = 0; by_hand <= !is_wgsl; by_hand++) {
-            for (uint32_t i = 0; i < program.count; i++) {
-                const st_gpu_variant *variant = &program.steps[i].variant;
-                int *known = &seen[variant->kernel][variant->by_hand];
-                if (!*known && !save(folder, found++, variant)) return 0;
-                *known = 1;
-            }
-            st_simt_choose_sweeps(&program);
+        for (const st_gpu_step *step = program.steps; step < program.steps + program.count; step++) {
+            int at = 0;
+            while (at < found && seen[at] != step->variant.kernel) at++;
+            seen[at] = step->variant.kernel;
+            if (at == found && !save(folder, found++, &step->variant)) return 0;
         }
     }
-    for (uint32_t kernel = 1; kernel < ST_GPU_KERNELS; kernel++) {
-        if (seen[kernel][0]) continue;
-        fprintf(stderr, "no program here has the kernel %s\n", st_gpu_kernel_name(kernel));
-        whole = 0;
-    }
-    return whole;
+    return 1;
 }
 
 int main(int count, char **words) {

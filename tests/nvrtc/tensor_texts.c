@@ -2,7 +2,7 @@
 /* tensor_texts.c - writes typical variants of the tensor kernels into a folder, as NAME.wgsl and as NAME.cu. */
 #include <stdio.h>
 
-#include "gpu/translate.h"
+#include "gpu/text/translate.h"
 #include "primitives/gpu/accel_kernel_text.h"
 
 static const char *folder;

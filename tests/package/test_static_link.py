@@ -9,7 +9,7 @@ from project_paths import BUILD, ROOT
 
 # Of the tuner, a selection needs only the data on which Self-Rewrite checks a winner.
 UNUSED = re.compile(r"/src/(ml|algorithms|core/spectral|core/tensor)/|/src/runtime/tuner/(?!probe_data|unit_data)"
-                    r"|/src/(backends/gpu|runtime/engine)/\w*(fft|twiddle)")
+                    r"|/src/backends/gpu/fft/|/src/runtime/engine/\w*(fft|twiddle)")
 
 
 def test_only_selection_is_linked(tmp_path):

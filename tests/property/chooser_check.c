@@ -11,12 +11,13 @@
 #include <string.h>
 #include <time.h>
 
+#include "gpu_plan/methods/methods.h"
 #include "base/memory.h"
 #include "chooser_case.h"
 #include "default_seed.h"
 #include "device/caps.h"
 #include "device/choice_fields.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
 #include "engine/context_state.h"
 #include "plan/consensus.h"
 #include "plan/explain.h"
@@ -83,7 +84,7 @@ static void check_limits(struct check *check, const st_registered *device, const
     EXPECT(check, choice->radix == 0 || choice->radix == 2 || choice->radix == 4);
     EXPECT(check, choice->use_2ce == st_two_passes(&plan->request, choice));
     if (is_gpu) {
-        const int64_t need = st_gpu_shared_need(&plan->request, choice);
+        const int64_t need = st_gpu_shared_need(&plan->request, choice, caps);
         EXPECT(check, caps->lanes > caps->max_workgroup || choice->wg % caps->lanes == 0);
         EXPECT(check, choice->ch == 0 || choice->ch < plan->request.cols);
         EXPECT(check, choice->mk == ST_MK_BITONIC && !choice->use_2ce ? need == 0 : need <= st_caps_shared_budget(caps) || choice->mk == ST_MK_RADIX);

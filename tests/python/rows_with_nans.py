@@ -15,7 +15,7 @@ COUNTING = [
 
 
 def drawn_columns(length: int) -> numpy.ndarray:
-    """Return the columns of the filter's samples of up to 512 draws, as sampled_place of kernels/wgsl/sample.wgsl does."""
+    """Return the columns of the filter's samples of up to 512 draws, as sampled_place of kernels/select/filter/sample.wgsl does."""
     columns = []
     for draws in (64, 128, 256, 512):
         draw = numpy.arange(draws, dtype="u4")

@@ -3,11 +3,11 @@
 
 import os
 import pathlib
-import re
 
 import compile_amd
 import pytest
-from project_paths import BUILD, ROOT
+from gpu_kernels import declared_kernels
+from project_paths import BUILD
 
 pytestmark = pytest.mark.skipif(
     compile_amd.RADV is None or os.environ.get("ST_TEST_WGPU") != "llvmpipe", reason="needs RADV and lavapipe (Debian: mesa-vulkan-drivers)"
@@ -26,8 +26,7 @@ SPILLING = """
 
 def test_no_kernel_spills(tmp_path: pathlib.Path) -> None:
     kernels = compile_amd.write_kernels(BUILD, tmp_path)
-    declared = re.findall(r'\[ST_GPU_KERNEL_\w+\] = \{"(\w+)"', (ROOT / "src/backends/gpu/gpu_source.c").read_text(encoding="utf-8"))
-    assert len(declared) > 30 and set(declared) - set(kernels) == {"interpolate", "strided_copy"}  # which only CUDA and HIP have
+    assert {name for name, is_handwritten in declared_kernels().items() if not is_handwritten} <= set(kernels)
     kernels["spilling"] = tmp_path / "spilling.wgsl"
     kernels["spilling"].write_text(SPILLING, encoding="utf-8")
     shaders = compile_amd.to_spirv(BUILD, list(kernels.values()))

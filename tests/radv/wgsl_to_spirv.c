@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "engine/context_state.h"
-#include "gpu/gpu_run.h"
+#include "gpu/device/gpu_run.h"
 #include "wgpu/native/pipelines.h"
 
 static st_status compile_file(st_wgpu_device *device, const char *path) {

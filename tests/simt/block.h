@@ -14,6 +14,7 @@
 #include "machine.h"
 
 enum { SIMT_MOST_THREADS = 1024, SIMT_SHARED_BYTES = 48 << 10, SIMT_HIP_SHARED_BYTES = 64 << 10 };
+enum { SIMT_DYNAMIC_SHARED_BYTES = 227 << 10 /* static and dynamic together, on request */ };
 
 /* Threads of a warp: ST_SIMT_LANES, 32 or 64. */
 unsigned simt_lanes(void);

@@ -15,6 +15,10 @@
 #define __noinline__ __attribute__((noinline))
 #define __launch_bounds__(...)
 #define __shared__ static __attribute__((section("simt_shared"))) // as in CUDA, within a function, too
+// Here the array is static, and the driver is told how much of the block's memory a launch must supply.
+#define ST_DYNAMIC_SHARED(type, name)                                                                                                      \
+    extern "C" __attribute__((visibility("default"))) const unsigned simt_dynamic_bytes = SHARED_BYTES;                                    \
+    __shared__ type name[SHARED_BYTES / sizeof(type)]
 #define SIMT_HOOK __attribute__((visibility("hidden"), no_sanitize("thread", "undefined"), optimize("O2")))
 
 typedef __SIZE_TYPE__ size_t;

@@ -127,7 +127,6 @@ int cuDeviceGetAttribute(int *value, int attribute, int device) {
         case ST_CUDA_L2_BYTES: *value = SIMT_CACHE_BYTES; break;
         case ST_CUDA_MAJOR: *value = architecture_of(place_on_bus(device)) / 10; break;
         case ST_CUDA_MINOR: *value = architecture_of(place_on_bus(device)) % 10; break;
-        case ST_CUDA_SHARED_OPT_IN: *value = SIMT_SHARED_BYTES; break;
         default: return ST_CUDA_INVALID_VALUE;
     }
     return 0;

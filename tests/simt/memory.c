@@ -64,7 +64,7 @@ struct trace {
 
 static struct {
     struct trace write, read;
-} words[SIMT_HIP_SHARED_BYTES / WORD];
+} words[SIMT_DYNAMIC_SHARED_BYTES / WORD];
 
 static uint64_t clock_now = 1, begun, seen_by_block, seen_by_warp[SIMT_MOST_THREADS];
 static const simt_kernel *running;

@@ -16,6 +16,7 @@ struct module {
     void *library;
     int file;
     const simt_kernel *kernel;
+    size_t dynamic_bytes, max_dynamic_bytes; /* of shared memory: what it uses, and what a launch may ask for */
     bool is_gone;
     struct module *next; /* of those that are gone */
 };
@@ -62,9 +63,11 @@ static bool open_text(const char *text, struct module *module) {
     return opened;
 }
 
-static int fits(const simt_kernel *kernel, size_t most_shared) {
+static size_t shared_bytes_of(const simt_kernel *kernel) { return (size_t)(kernel->shared_end - kernel->shared); }
+
+static int fits(const simt_kernel *kernel, size_t dynamic_bytes, size_t most_shared) {
     if (kernel == NULL) return ST_CUDA_INVALID_IMAGE;
-    if ((size_t)(kernel->shared_end - kernel->shared) > most_shared) return ST_CUDA_INVALID_IMAGE; /* the compiler refuses it */
+    if (shared_bytes_of(kernel) - dynamic_bytes > most_shared) return ST_CUDA_INVALID_IMAGE; /* the compiler refuses it */
     const int built_for = (int)kernel->architecture;
     const int own = architecture_of(current_device());
     const bool runs = built_for == 0 || (built_for / 10 == own / 10 && built_for <= own);
@@ -77,7 +80,9 @@ int load_module(void **module, const void *image, size_t most_shared) {
     struct module opened;
     if (!(bytes == 0 ? open_text(image, &opened) : open_library(image, bytes, &opened))) return ST_CUDA_INVALID_IMAGE;
     opened.kernel = dlsym(opened.library, "simt_entry");
-    const int error = fits(opened.kernel, most_shared);
+    const unsigned *dynamic_bytes = dlsym(opened.library, "simt_dynamic_bytes");
+    opened.dynamic_bytes = dynamic_bytes != NULL ? *dynamic_bytes : 0;
+    const int error = fits(opened.kernel, opened.dynamic_bytes, most_shared);
     struct module *const made = error == 0 ? malloc(sizeof *made) : NULL;
     if (made == NULL) {
         close_library(&opened);
@@ -85,6 +90,7 @@ int load_module(void **module, const void *image, size_t most_shared) {
     }
     *made = opened;
     made->is_gone = false;
+    made->max_dynamic_bytes = most_shared - (shared_bytes_of(made->kernel) - made->dynamic_bytes);
     modules++;
     *module = made;
     return 0;
@@ -125,8 +131,12 @@ int cuModuleGetFunction(void **function, void *module, const char *name) {
 
 int cuFuncSetAttribute(void *function, int attribute, int value) {
     CALL(IN_CONTEXT);
-    (void)function;
-    return attribute == ST_CUDA_FUNCTION_DYNAMIC_SHARED && value == 0 ? 0 : ST_CUDA_INVALID_VALUE;
+    struct module *module = function;
+    const size_t static_bytes = shared_bytes_of(module->kernel) - module->dynamic_bytes;
+    if (attribute != ST_CUDA_FUNCTION_DYNAMIC_SHARED || value < 0 || static_bytes + (size_t)value > SIMT_DYNAMIC_SHARED_BYTES)
+        return ST_CUDA_INVALID_VALUE;
+    module->max_dynamic_bytes = (size_t)value;
+    return 0;
 }
 
 /* ---- launches ------------------------------------------------------------------------------------------------------- */
@@ -188,7 +198,8 @@ int cuLaunchKernel(void *function, unsigned grid_x, unsigned grid_y, unsigned gr
     const simt_kernel *const kernel = module->kernel;
     if (grid_x == 0 || grid_y == 0 || grid_y > 65535 || grid_z != 1 || block_x == 0 || block_y != 1 || block_z != 1)
         return ST_CUDA_INVALID_VALUE;
-    if (shared_bytes != 0 || extra != NULL || kernel->bytes[0] > MOST_ARGUMENTS) return ST_CUDA_INVALID_VALUE;
+    if (shared_bytes < module->dynamic_bytes || shared_bytes > module->max_dynamic_bytes) return ST_CUDA_INVALID_VALUE;
+    if (extra != NULL || kernel->bytes[0] > MOST_ARGUMENTS) return ST_CUDA_INVALID_VALUE;
     if (block_x > kernel->most_threads || block_x > SIMT_MOST_THREADS) return LAUNCH_RESOURCES;
     size_t bytes = room_of(sizeof(struct launch));
     for (unsigned i = 1; i <= kernel->bytes[0]; i++) bytes += room_of(kernel->bytes[i]);

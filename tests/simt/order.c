@@ -31,7 +31,7 @@ typedef struct word {
     touch write, read;
 } word;
 
-static word shared[SIMT_HIP_SHARED_BYTES / WORD];
+static word shared[SIMT_DYNAMIC_SHARED_BYTES / WORD];
 static struct {
     uint64_t number;
     uint32_t launch; /* the page of an earlier one is free */

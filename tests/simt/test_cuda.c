@@ -19,7 +19,7 @@
 #include <cmocka.h>
 
 #include "engine/context_state.h"
-#include "gpu/self_check.h"
+#include "gpu/check/self_check.h"
 #include "ranking_there.h"
 
 /* ---- the list of devices -------------------------------------------------------------------------------------------- */

@@ -5,9 +5,9 @@
  */
 #define _GNU_SOURCE /* setenv */
 #include "counts.h"
-#include "device/gpu_filter_sizes.h"
-#include "gpu/gpu_kernels.h"
 #include "gpu_filter.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/methods/filter_sizes.h"
 #include "ranking_there.h"
 
 static void (*take_counts)(simt_counts *counts), (*change_input)(int is_on);
@@ -194,7 +194,7 @@ static void test_rows_that_large_workgroups_hold(void **state) {
         gpu_case.request.hi = 5000;
         gpu_case.limits = &st_cuda_gpu;
         gpu_case.choice = &choice;
-        assert_int_equal(st_gpu_dispatches_of(st_gpu_case_check(context, device, &gpu_case), ST_GPU_KERNEL_HELD_ROW), 1);
+        assert_int_equal(st_gpu_dispatches_of(st_gpu_case_check(context, device, &gpu_case), "held_row"), 1);
     }
 }
 
@@ -256,7 +256,7 @@ static void test_a_list_that_one_piece_fills(void **state) {
     gpu_case.request.hi = 3;
     list_writer = st_gpu_case_program(context, &gpu_case)->steps[0];
     assert_true(list_writer.variant.options & ST_GPU_FILTER_WRITES_LISTS);
-    const int64_t slots = list_writer.numbers.extra[1] / list_writer.numbers.pieces;
+    const int64_t slots = list_writer.numbers.own[1] / list_writer.numbers.pieces;
     for (crowd = slots - 1; crowd <= slots + 1; crowd++) {
         take_counts(&counts);
         st_gpu_case_check(context, device, &gpu_case);

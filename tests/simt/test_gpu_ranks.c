@@ -10,8 +10,9 @@
 #include <math.h>
 
 #include "counts.h"
-#include "gpu/gpu_kernels.h"
+#include "gpu/select/fit.h"
 #include "gpu_ranks.h"
+#include "kernel_names.h"
 #include "ranking_there.h"
 
 static void (*take_counts)(simt_counts *counts);
@@ -63,8 +64,44 @@ static void test_deep_lane_queues(void **state) {
         st_gpu_case gpu_case = {.data = ST_DATA_NORMAL, .limits = &st_cuda_gpu, .choice = &choice, .translated = 1, .has_idle_groups = 1};
         st_rank_request_init(&gpu_case.request, ST_TOPK, 3, 2003, 32 * depth - 1);
         const st_gpu_variant *ran = &st_gpu_case_check(context, device, &gpu_case)->steps[0].variant;
-        assert_true(ran->kernel == ST_GPU_KERNEL_QUEUE_HEAP && ran->queue == (uint32_t)depth);
+        assert_true(st_is_kernel(ran, "queue_heap") && ran->queue == (uint32_t)depth);
     }
+    st_context_destroy(context);
+}
+
+static void put_reversal(st_gpu_text *text) {
+    st_gpu_put(text, "struct Parameters { u32 addend; };\n"
+                     "ST_DYNAMIC_SHARED(u32, words);\n"
+                     "extern \"C\" __global__ void __launch_bounds__(WG) st_main(const u32 *, const Parameters given, const u32 *,\n"
+                     "                                                           u32 *values, u32 *, u32 *, u32 *) {\n"
+                     "    for (u32 i = threadIdx.x; i < SHARED_BYTES / 4; i += WG) words[i] = i + given.addend;\n"
+                     "    __syncthreads();\n"
+                     "    values[threadIdx.x] = words[SHARED_BYTES / 4 - 1 - threadIdx.x];\n"
+                     "}\n");
+}
+
+/* CUDA refuses over 48 KiB unless the function was told before. HIP has 64 KiB, and no such call. */
+static void test_dynamic_shared_memory(void **state) {
+    (void)state;
+    enum { THREADS = 64 };
+    static const st_gpu_kernel kernel = {.name = "reversal", .handwritten = put_reversal};
+    static st_gpu_program program = {.count = 1,
+                                     .steps = {{.variant = {&kernel, THREADS, 0, {}}, .groups = {1, 1}, .values.bytes = 4 * THREADS}}};
+    const struct {
+        uint32_t addend;
+    } parameters = {7};
+    const uint32_t bytes = program.steps[0].variant.shared_bytes = strncmp(device, "hip", 3) == 0 ? 60 << 10 : 200 << 10;
+    ST_GPU_SET_OWN(&program.steps[0], parameters);
+    st_context *context = open_usual();
+    st_gpu_opened opened;
+    st_gpu_self *gpu = st_open_gpu(context, device, &opened);
+    st_gpu_cargo cargo;
+    uint32_t values[THREADS];
+    assert_int_equal(st_gpu_cargo_take(gpu, (uint64_t[ST_GPU_BINDINGS]){[ST_GPU_VALUES] = sizeof values}, &cargo), ST_OK);
+    if (st_gpu_submit_program(gpu, &program, &cargo.bindings, "a test", NULL) != ST_OK) fail_msg("%s", st_last_message());
+    assert_int_equal(gpu->calls->download(gpu->device, cargo.bindings.span[ST_GPU_VALUES].buffer, 0, values, sizeof values), ST_OK);
+    for (uint32_t i = 0; i < THREADS; i++) assert_int_equal(values[i], bytes / 4 - 1 - i + parameters.addend);
+    st_gpu_cargo_give(gpu, &cargo);
     st_context_destroy(context);
 }
 
@@ -301,8 +338,7 @@ static double traffic_of(st_context *context, const char *name, st_gpu_case gpu_
         bytes += counts.of[i].loaded + counts.of[i].stored;
         if (is_resized)
             print_message("    %-14s %8" PRIu64 " workgroups load %11" PRIu64 " bytes and store %11" PRIu64 "\n",
-                          st_gpu_kernel_name(program->steps[i].variant.kernel), counts.of[i].blocks, counts.of[i].loaded,
-                          counts.of[i].stored);
+                          program->steps[i].variant.kernel->name, counts.of[i].blocks, counts.of[i].loaded, counts.of[i].stored);
     }
     const double traffic = (double)bytes / (double)(request->rows * request->cols * st_dtype_size(request->dtype));
     print_message("%s of %lld x %lld, %s: %u dispatches, %llu workgroups in the first, %.2f times the input's bytes\n", name,
@@ -376,6 +412,8 @@ int main(int argc, char **argv) {
                                        cmocka_unit_test(test_keys_of_two_words),
                                        cmocka_unit_test(test_many_bands),
                                        cmocka_unit_test(test_deep_lane_queues),
+                                       cmocka_unit_test(test_dynamic_shared_memory),
+                                       cmocka_unit_test_setup_teardown(test_dynamic_shared_memory, begin_wide_hip, end_wide_hip),
                                        cmocka_unit_test(test_quantiles_share_a_run),
                                        cmocka_unit_test(test_prepared_quantiles),
                                        cmocka_unit_test(test_a_prepared_median_counts_nans_while_it_selects),

@@ -11,6 +11,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from cli_program import run
+from gpu_kernels import declared_kernels
 from project_paths import BUILD, ROOT
 
 EMULATOR = str(BUILD / "tests/simt/libsimt.so")
@@ -21,7 +22,8 @@ needs_clang = pytest.mark.skipif(shutil.which("clang-22") is None, reason="needs
 HAZARDS = [pytest.param(METAL, id="metal", marks=needs_clang), pytest.param({"ST_SIMT_ORDER": "1"}, id="order")]
 
 # Only rules pick the first three. The others search for a NaN, or serve rows beyond a binding, views and shards.
-NOT_IN_THE_QUICK_CHECK = {"heap", "kway", "queue_bitonic", "nan_row", "nan_column", "pick", "view", "merge", "interpolate", "strided_copy"}
+NOT_IN_THE_QUICK_CHECK = {"heap", "kway", "queue_bitonic", "nan_row", "nan_column", "pick", "view", "merge", "interpolate", "strided_copy",
+                          "radix", "wide_digits"}  # CUDA runs the last two only on strided rows
 
 
 def check(folder: Path, *arguments: str, status: int = 0, backend: str = "cuda", **variables: str) -> tuple[dict, str]:
@@ -40,10 +42,9 @@ def launched(folder: Path) -> list[str]:
 def test_the_quick_check_passes_and_runs_each_default_kernel(tmp_path, hazard: dict[str, str]) -> None:
     report, _ = check(tmp_path, "--quick", **hazard)
     assert report["complete"] and {case["result"] for case in report["cases"]} == {"passed"}
-    table = (ROOT / "src/backends/gpu/gpu_source.c").read_text(encoding="utf-8")
-    kernels = set(re.findall(r'\[ST_GPU_KERNEL_\w+\] = \{"(\w+)"', table))
+    kernels = set(declared_kernels())
     ran = {name.rpartition("-")[0] for name in launched(tmp_path)}
-    assert len(kernels) > 30 and kernels - ran == NOT_IN_THE_QUICK_CHECK and {"rows", "attention", "decoding_attention"} <= ran
+    assert kernels - ran == NOT_IN_THE_QUICK_CHECK and {"rows", "attention", "decoding_attention"} <= ran
 
     named = tmp_path / "named"
     named.mkdir()

@@ -13,7 +13,7 @@
 #include "engine/measuring.h"
 #include "engine/memories.h"
 #include "engine/verification.h"
-#include "gpu/gpu_run.h"
+#include "gpu/device/gpu_run.h"
 #include "resident_loop.h"
 #include "simt/native/simt_device.h"
 #include "simulated_calls.h"

@@ -7,7 +7,7 @@ from project_paths import ROOT
 
 
 def test_every_broadcast_variable_is_atomic() -> None:
-    text = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "kernels").glob("*/*.wgsl"))
+    text = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "kernels").rglob("*.wgsl"))
     broadcast = set(re.findall(r"workgroupUniformLoad\(&(\w+)", text))
     plain = {name: kind for name, kind in re.findall(r"var<workgroup> (\w+): ([^;]+);", text) if "atomic" not in kind}
     assert len(broadcast) > 5 and not broadcast & plain.keys()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The rules that kernels/primitives/parameters.wgsl states. Most protect against drivers that no test here runs on."""
+"""The rules that kernels/tensor/parameters.wgsl states. Most protect against drivers that no test here runs on."""
 
 import re
 
@@ -25,7 +25,7 @@ def violations(text):
     return found
 
 
-@pytest.mark.parametrize("path", sorted((ROOT / "kernels/primitives").glob("*.wgsl")), ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", sorted((ROOT / "kernels/tensor").glob("*.wgsl")), ids=lambda path: path.stem)
 def test_kernels_follow_the_rules(path):
     assert violations(path.read_text(encoding="utf-8")) == []
 

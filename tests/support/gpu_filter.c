@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* gpu_filter.c - each form compiles kernels of its own, which takes longer than to run them. So each gets all kinds of rows at once. */
 #include "gpu_filter.h"
+#include "kernel_names.h"
 
 #include <math.h>
 #include <setjmp.h>
@@ -11,9 +12,9 @@
 
 #include <cmocka.h>
 
-#include "device/gpu_filter_sizes.h"
-#include "gpu/gpu_kernels.h"
-#include "gpu/probe_shapes.h"
+#include "gpu/check/probe_shapes.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/methods/filter_sizes.h"
 #include "rank/request.h"
 #include "rank/window.h"
 
@@ -91,7 +92,7 @@ void st_fill_row(st_random *random, const st_rank_request *request, int kind, vo
     if (kind == ST_ROW_MISLEADING) {
         st_rank_request resolved;
         assert_int_equal(st_request_check(request, 1, &resolved), ST_OK);
-        st_probe_mislead(&resolved, row);
+        st_gpu_mislead_filter(&resolved, row);
     }
     if (kind == ST_ROW_RUN_OF_TIES) {
         fill_with_run_of_ties(random, request, row);
@@ -221,9 +222,9 @@ st_gpu_case st_filter_form(int number) {
 void st_check_filter_form(st_context *context, const char *device, int number) {
     const st_gpu_case gpu_case = st_filter_form(number);
     const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
-    const uint32_t filters = st_gpu_dispatches_of(ran, ST_GPU_KERNEL_FILTER);
+    const uint32_t filters = st_gpu_dispatches_of(ran, "filter");
     const st_gpu_variant *last = &ran->steps[filters > 0 ? filters - 1 : 0].variant;
-    const uint32_t options = last->kernel == ST_GPU_KERNEL_HELD_ROW ? HELD : last->options & (TWO_SIDED | SPILLS | LISTS | MARKED);
+    const uint32_t options = st_is_kernel(last, "held_row") ? HELD : last->options & (TWO_SIDED | SPILLS | LISTS | MARKED);
     if (ran->count != forms[number].dispatches || options != forms[number].options || last->workgroup != (uint32_t)forms[number].threads)
         fail_msg("form %d has %u dispatches, options %u and %u threads", number, ran->count, options, last->workgroup);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* gpu_ranks.c - composes a discrete GPU's programs, and runs them through a backend's driver functions. */
 #include "gpu_ranks.h"
+#include "kernel_names.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,9 +13,9 @@
 
 #include "base/memory.h"
 #include "engine/context_state.h"
-#include "gpu/band_program.h"
-#include "gpu/fit.h"
-#include "gpu/gpu_kernels.h"
+#include "gpu/band/band_program.h"
+#include "gpu/select/fit.h"
+#include "gpu_plan/kernel.h"
 #include "rank/reference.h"
 #include "rank/request.h"
 
@@ -114,7 +115,7 @@ static void run(st_gpu_self *gpu, const struct buffers *host) {
         bindings.span[i] = (st_gpu_span){handles[i], 0, host->bytes[i]};
     }
     assert_ok(calls->begin(gpu->device, &commands));
-    assert_ok(calls->record(gpu->device, &program, &bindings, commands, &numbers));
+    assert_ok(st_gpu_record(calls, gpu->device, &program, &bindings, commands, &numbers));
     assert_ok(calls->submit(gpu->device, commands, "a test", &ticket));
     calls->give(gpu->device, numbers);
     assert_ok(calls->finish(gpu->device, ticket, "a test"));
@@ -174,7 +175,7 @@ static void compare(const st_gpu_case *gpu_case, const void *input, const struct
     free(indices);
 }
 
-static st_gpu_self *open_gpu(st_context *context, const char *device, st_gpu_opened *opened) {
+st_gpu_self *st_open_gpu(st_context *context, const char *device, st_gpu_opened *opened) {
     st_rank_request request;
     st_plan plan;
     st_rank_request_init(&request, ST_TOPK, 1, 1, 1);
@@ -197,10 +198,13 @@ const st_gpu_program *st_gpu_case_check(st_context *context, const char *device,
     const st_rank_request *request = &gpu_case->request;
     st_gpu_opened opened;
     st_random random;
-    st_gpu_self *gpu = open_gpu(context, device, &opened);
-    st_gpu_case_program(context, gpu_case);
+    st_gpu_self *gpu = st_open_gpu(context, device, &opened);
+    st_gpu_case there = *gpu_case;
+    st_gpu_limits limits = *gpu_case->limits;
+    limits.backend = gpu_case->translated ? 0 : opened.limits.backend;
+    there.limits = &limits;
+    st_gpu_case_program(context, &there);
     if (gpu_case->has_idle_groups) add_idle_groups();
-    if (opened.adapt != NULL && !gpu_case->translated) opened.adapt(&program);
 
     const st_gpu_layout layout = layout_of(gpu_case);
     struct buffers host = {.bytes = {[ST_GPU_INPUT] = layout.input_bytes,
@@ -224,9 +228,9 @@ const st_gpu_program *st_gpu_case_check(st_context *context, const char *device,
     return &program;
 }
 
-uint32_t st_gpu_dispatches_of(const st_gpu_program *of, uint32_t kernel) {
+uint32_t st_gpu_dispatches_of(const st_gpu_program *of, const char *kernels) {
     uint32_t count = 0;
-    for (uint32_t i = 0; i < of->count; i++) count += of->steps[i].variant.kernel == kernel;
+    for (uint32_t i = 0; i < of->count; i++) count += st_is_kernel(&of->steps[i].variant, kernels);
     return count;
 }
 
@@ -259,7 +263,7 @@ void st_check_wide_selections(st_context *context, const char *device) {
         gpu_case.lengths = i % 5 == 0 ? lengths : NULL;
         gpu_case.translated = i % 3 == 0;
         draw_options(&random, &gpu_case.request);
-        assert_int_equal(st_gpu_dispatches_of(st_gpu_case_check(context, device, &gpu_case), ST_GPU_KERNEL_WIDE_COLLECT), 1);
+        assert_int_equal(st_gpu_dispatches_of(st_gpu_case_check(context, device, &gpu_case), "wide_collect"), 1);
     }
 }
 
@@ -284,7 +288,7 @@ void st_check_shared_windows(st_context *context, const char *device) {
         else
             draw_options(&random, &gpu_case.request);
         const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
-        assert_int_equal(st_gpu_dispatches_of(ran, ST_GPU_KERNEL_WIDE_WINDOWS), st_dtype_size(gpu_case.request.dtype) * (1 + is_long));
+        assert_int_equal(st_gpu_dispatches_of(ran, "wide_windows"), st_dtype_size(gpu_case.request.dtype) * (1 + is_long));
     }
 }
 
@@ -303,8 +307,8 @@ void st_check_wide_sorts(st_context *context, const char *device) {
         gpu_case.lengths = i % 4 == 2 ? lengths : NULL;
         draw_options(&random, &gpu_case.request);
         const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
-        assert_int_equal(st_gpu_dispatches_of(ran, ST_GPU_KERNEL_SORT_SCATTER), st_dtype_size(dtype));
-        assert_int_equal(ran->steps[0].variant.kernel == ST_GPU_KERNEL_SORT_COUNT, is_whole);
+        assert_int_equal(st_gpu_dispatches_of(ran, "sort_scatter"), st_dtype_size(dtype));
+        assert_int_equal(st_is_kernel(&ran->steps[0].variant, "sort_count"), is_whole);
     }
     /* A row that no binding holds. */
     st_gpu_limits small_bindings = st_minimum_gpu;
@@ -313,8 +317,8 @@ void st_check_wide_sorts(st_context *context, const char *device) {
     long_row.limits = &small_bindings;
     long_row.choice = &radix_in_pieces;
     const st_gpu_program *ran = st_gpu_case_check(context, device, &long_row);
-    assert_int_equal(st_gpu_dispatches_of(ran, ST_GPU_KERNEL_SORT_SCATTER), 4);
-    assert_int_equal(st_gpu_dispatches_of(ran, ST_GPU_KERNEL_PICK), 2);
+    assert_int_equal(st_gpu_dispatches_of(ran, "sort_scatter"), 4);
+    assert_int_equal(st_gpu_dispatches_of(ran, "pick"), 2);
 }
 
 void st_check_short_rows(st_context *context, const char *device) {
@@ -337,7 +341,7 @@ void st_check_short_rows(st_context *context, const char *device) {
         gpu_case.lengths = i % 7 == 3 ? lengths : NULL;
         draw_options(&random, &gpu_case.request);
         const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
-        assert_true(ran->count == 1 && st_gpu_dispatches_of(ran, ST_GPU_KERNEL_NETWORK) == 1);
+        assert_true(ran->count == 1 && st_gpu_dispatches_of(ran, "network") == 1);
     }
 }
 
@@ -365,7 +369,7 @@ void st_check_bisected_rows(st_context *context, const char *device) {
         gpu_case.lengths = i % 7 == 3 ? lengths : NULL;
         draw_options(&random, &gpu_case.request);
         const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
-        assert_true(ran->count == 1 && st_gpu_dispatches_of(ran, ST_GPU_KERNEL_BISECTION) == 1);
+        assert_true(ran->count == 1 && st_gpu_dispatches_of(ran, "bisection") == 1);
     }
 }
 
@@ -383,12 +387,12 @@ static void fill_two_words(const st_rank_request *request, void *input) {
 void st_check_keys_of_two_words(st_context *context, const char *device) {
     static const struct {
         st_choice choice;
-        uint32_t kernel;
-    } families[] = {{{.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, ST_GPU_KERNEL_FILTER},
-                    {{.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP, .wg = 256}, ST_GPU_KERNEL_HEAP},
-                    {{.mk = ST_MK_SHARED, .mkd = ST_MKD_KWAY, .wg = 64}, ST_GPU_KERNEL_KWAY},
-                    {{.mk = ST_MK_BITONIC, .wg = 64}, ST_GPU_KERNEL_BITONIC},
-                    {{.mk = ST_MK_RADIX, .wg = 64}, ST_GPU_KERNEL_RADIX}};
+        const char *kernel;
+    } families[] = {{{.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, "filter"},
+                    {{.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP, .wg = 256}, "heap"},
+                    {{.mk = ST_MK_SHARED, .mkd = ST_MKD_KWAY, .wg = 64}, "kway"},
+                    {{.mk = ST_MK_BITONIC, .wg = 64}, "bitonic"},
+                    {{.mk = ST_MK_RADIX, .wg = 64}, "radix vector_radix"}};
     for (size_t i = 0; i < sizeof families / sizeof families[0]; i++)
         for (int64_t cols = 300; cols <= 3000; cols *= 10) { /* in the shorter rows, the window spans several first words */
             st_gpu_case gpu_case = {.limits = &st_minimum_gpu, .choice = &families[i].choice, .fill = fill_two_words, .has_idle_groups = 1};
@@ -412,13 +416,13 @@ void st_check_many_bands(st_context *context, const char *device) {
     for (int row = 0; row < ROWS; row++) memset(input[row], 1, (size_t)row % (COLS + 1));
     st_band_request_init(&request, ST_U8, ROWS, COLS, &lower, &upper);
     assert_ok(st_gpu_compose_band(&request, 1, &limits, &layout, 0, &program));
-    assert_int_equal(st_gpu_dispatches_of(&program, ST_GPU_KERNEL_BAND_SCAN), 1);
+    assert_int_equal(st_gpu_dispatches_of(&program, "band_scan"), 1);
     add_idle_groups();
     uint32_t *starts = poisoned(program.scratch_bytes);
     const struct buffers host = {
         .data = {[ST_GPU_INPUT] = input, [ST_GPU_SCRATCH] = starts, [ST_GPU_STATE] = state},
         .bytes = {[ST_GPU_INPUT] = sizeof input, [ST_GPU_SCRATCH] = program.scratch_bytes, [ST_GPU_STATE] = sizeof state}};
-    run(open_gpu(context, device, &opened), &host);
+    run(st_open_gpu(context, device, &opened), &host);
     for (uint32_t row = 0, start = 0; row <= ROWS; start += row++ % (COLS + 1)) assert_int_equal(starts[row], start);
     free(starts);
 }

@@ -6,7 +6,7 @@
 #ifndef ST_TEST_GPU_RANKS_H
 #define ST_TEST_GPU_RANKS_H
 
-#include "gpu/gpu_program.h"
+#include "gpu/device/gpu_run.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
 
@@ -36,11 +36,13 @@ st_gpu_case st_gpu_stack_of(int64_t frames, int64_t pixels, int64_t lo, int64_t 
 /* The program of a case, which needs no device. It is valid until the next call. */
 const st_gpu_program *st_gpu_case_program(st_context *context, const st_gpu_case *gpu_case);
 
+st_gpu_self *st_open_gpu(st_context *context, const char *device, st_gpu_opened *opened);
+
 /* Runs a case, and fails the test unless its outputs are bit-identical to the reference's. Returns its program. */
 const st_gpu_program *st_gpu_case_check(st_context *context, const char *device, const st_gpu_case *gpu_case);
 
-/* The number of a program's dispatches that run a kernel. */
-uint32_t st_gpu_dispatches_of(const st_gpu_program *program, uint32_t kernel);
+/* The number of a program's dispatches that run one of these kernels, whose names spaces separate. */
+uint32_t st_gpu_dispatches_of(const st_gpu_program *program, const char *kernels);
 
 /* Groups of cases. Each asserts that the kernels it is about ran. */
 void st_check_wide_selections(st_context *context, const char *device);

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "gpu/gpu_kernels.h"
+#include "gpu_plan/kernel.h"
 #include "gpu_ranks.h"
 
 /* Magnitudes, to which MINUS adds the sign. FIRST_NAN has the bits that follow infinity's, and LAST_NAN has all bits set. */
@@ -54,24 +54,24 @@ static void fill_pairs(const st_rank_request *request, void *input) {
 enum { UNSORTED = 1, NARROW = 2, BY_HAND = 4, WARPS = 8, SLOW = 16 };
 
 static const struct family {
-    uint32_t kernel;
+    const char *kernel;
     st_choice choice;
     int64_t cols, lo, hi;
     int features;
 } families[] = {
-    {ST_GPU_KERNEL_FILTER, {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, 300, 0, 90, 0},
-    {ST_GPU_KERNEL_FILTER, {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, 5003, 0, 20, 0}, /* with a sample */
-    {ST_GPU_KERNEL_HELD_ROW, {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 32}, 255, 0, 90, UNSORTED | NARROW},
-    {ST_GPU_KERNEL_HEAP, {.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP, .wg = 64}, 300, 0, 9, 0},
-    {ST_GPU_KERNEL_KWAY, {.mk = ST_MK_SHARED, .mkd = ST_MKD_KWAY, .wg = 64}, 300, 0, 9, 0},
-    {ST_GPU_KERNEL_QUEUE_HEAP, {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_HEAP, .wg = 32, .kl = 1}, 300, 0, 9, WARPS},
-    {ST_GPU_KERNEL_QUEUE_BITONIC, {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_BITONIC, .wg = 32, .kl = 1}, 300, 0, 9, WARPS},
-    {ST_GPU_KERNEL_BITONIC, {.mk = ST_MK_BITONIC, .wg = 64}, 150, 0, 40, 0},
-    {ST_GPU_KERNEL_NETWORK, {.mk = ST_MK_BITONIC, .wg = 256}, 9, 4, 5, BY_HAND},
-    {ST_GPU_KERNEL_BISECTION, {.mk = ST_MK_BITONIC, .wg = 64}, 40, 19, 20, NARROW},
-    {ST_GPU_KERNEL_RADIX, {.mk = ST_MK_RADIX, .wg = 64}, 300, 100, 120, BY_HAND},
-    {ST_GPU_KERNEL_WIDE_COLLECT, {.mk = ST_MK_RADIX, .use_2ce = 1, .wg = 64, .tile = 256, .ctile = 256}, 8209, 4100, 4102, BY_HAND | SLOW},
-    {ST_GPU_KERNEL_SORT_SCATTER, {.mk = ST_MK_RADIX, .use_2ce = 1, .wg = 64, .tile = 256, .ctile = 256}, 6007, 0, 6007, SLOW},
+    {"filter", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, 300, 0, 90, 0},
+    {"filter", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, 5003, 0, 20, 0}, /* with a sample */
+    {"held_row", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 32}, 255, 0, 90, UNSORTED | NARROW},
+    {"heap", {.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP, .wg = 64}, 300, 0, 9, 0},
+    {"kway", {.mk = ST_MK_SHARED, .mkd = ST_MKD_KWAY, .wg = 64}, 300, 0, 9, 0},
+    {"queue_heap", {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_HEAP, .wg = 32, .kl = 1}, 300, 0, 9, WARPS},
+    {"queue_bitonic", {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_BITONIC, .wg = 32, .kl = 1}, 300, 0, 9, WARPS},
+    {"bitonic", {.mk = ST_MK_BITONIC, .wg = 64}, 150, 0, 40, 0},
+    {"network", {.mk = ST_MK_BITONIC, .wg = 256}, 9, 4, 5, BY_HAND},
+    {"bisection", {.mk = ST_MK_BITONIC, .wg = 64}, 40, 19, 20, NARROW},
+    {"radix vector_radix", {.mk = ST_MK_RADIX, .wg = 64}, 300, 100, 120, BY_HAND},
+    {"wide_collect", {.mk = ST_MK_RADIX, .use_2ce = 1, .wg = 64, .tile = 256, .ctile = 256}, 8209, 4100, 4102, BY_HAND | SLOW},
+    {"sort_scatter", {.mk = ST_MK_RADIX, .use_2ce = 1, .wg = 64, .tile = 256, .ctile = 256}, 6007, 0, 6007, SLOW},
 };
 
 /* The rule for NaN and the direction are arguments of a kernel, so they cost no compilation. */
@@ -92,8 +92,7 @@ static void check_family(st_context *context, const char *device, const struct f
                 gpu_case.request.k = family->hi;
             }
             if (st_gpu_dispatches_of(st_gpu_case_check(context, device, &gpu_case), family->kernel) == 0)
-                fail_msg("family %d of %s does not run %s", (int)(family - families), st_dtype_name(dtype),
-                         st_gpu_kernel_name(family->kernel));
+                fail_msg("family %d of %s does not run %s", (int)(family - families), st_dtype_name(dtype), family->kernel);
         }
 }
 

@@ -17,8 +17,8 @@
 
 #include "base/memory.h"
 #include "engine/context_state.h"
-#include "gpu/fft_program.h"
-#include "gpu/gpu_run.h"
+#include "gpu/device/gpu_run.h"
+#include "gpu/fft/fft_program.h"
 #include "spectral/fft_request.h"
 
 static st_gpu_program program;
@@ -131,7 +131,7 @@ static void run(const st_transform_gpu *gpu, const st_gpu_transform_shape *shape
     if (program.scratch_bytes > 0) bindings.span[ST_GPU_SCRATCH] = (st_gpu_span){scratch->handle, 0, program.scratch_bytes};
     if (read != NULL) bindings.span[ST_GPU_INPUT] = (st_gpu_span){read->handle, 0, input->words * 4};
     assert_fine(gpu->calls->begin(gpu->device, &commands));
-    assert_fine(gpu->calls->record(gpu->device, &program, &bindings, commands, &numbers));
+    assert_fine(st_gpu_record(gpu->calls, gpu->device, &program, &bindings, commands, &numbers));
     assert_fine(gpu->calls->submit(gpu->device, commands, "a test", NULL));
     assert_fine(gpu->calls->download(gpu->device, values->handle, 0, output->numbers, bytes));
     assert_fine(gpu->calls->download(gpu->device, state->handle, 0, left, sizeof left));

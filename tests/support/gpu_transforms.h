@@ -3,7 +3,7 @@
 #ifndef ST_TEST_GPU_TRANSFORMS_H
 #define ST_TEST_GPU_TRANSFORMS_H
 
-#include "gpu/gpu_calls.h"
+#include "gpu/device/gpu_calls.h"
 #include "random_elements.h"
 #include "spiraltorch/spiraltorch.h"
 

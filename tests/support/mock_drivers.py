@@ -48,6 +48,6 @@ def losing(folder: pathlib.Path) -> dict[str, str]:
 def take_dispatches(folder: pathlib.Path) -> list[str]:
     """Return the kernels that have run since the last call, except the one that measures subgroups."""
     log = folder / "dispatches"
-    names = re.findall(r"^(?:WGSL kernel \d+, )?([a-z_]+)", log.read_text(encoding="utf-8"), re.M)
+    names = re.findall(r"^(?:WGSL kernel )?([a-z_]+)", log.read_text(encoding="utf-8"), re.M)
     log.unlink()
     return names

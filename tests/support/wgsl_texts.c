@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "gpu/gpu_kernels.h"
+#include "gpu_plan/kernel.h"
 #include "workgroup_memory.h"
 
 static size_t wgsl_size(const char *type) {
@@ -58,8 +58,8 @@ static void validate(const char *validator, const char *options, const char *bef
     snprintf(log, sizeof log, "%s.log", path);
     snprintf(command, sizeof command, "%s %s %s > %s 2>&1", validator, path, options, log);
     if (!succeeds(command))
-        fail_msg("%s refuses %s (%u bits, source %u, sink %u): see %s", validator, st_gpu_kernel_name(variant->kernel), variant->bits,
-                 variant->source, variant->sink, log);
+        fail_msg("%s refuses %s (%u bits, source %u, sink %u): see %s", validator, variant->kernel->name, variant->bits, variant->source,
+                 variant->sink, log);
     unlink(path);
     unlink(log);
 }
@@ -75,7 +75,7 @@ void st_validate_text(const char *text, const st_gpu_variant *variant) {
     enum { DIRECT3D_SHARED_BYTES = 32768 };
     const char *kept = st_declared_bytes(text, variant) <= DIRECT3D_SHARED_BYTES ? getenv("ST_TEST_KEEP_HLSL") : NULL;
     char metal[] = "/tmp/st_kernel_XXXXXX.metal", hlsl[512], options[640];
-    snprintf(hlsl, sizeof hlsl, "%s/%s_XXXXXX.hlsl", kept != NULL ? kept : "/tmp", st_gpu_kernel_name(variant->kernel));
+    snprintf(hlsl, sizeof hlsl, "%s/%s_XXXXXX.hlsl", kept != NULL ? kept : "/tmp", variant->kernel->name);
     const int metal_file = mkstemps(metal, 6), hlsl_file = mkstemps(hlsl, 5);
     assert_true(metal_file >= 0 && hlsl_file >= 0);
     snprintf(options, sizeof options, "%s '%s' --metal-version 2.3 --shader-model 60", metal, hlsl);

@@ -43,7 +43,7 @@ static int attribute_value(int attribute) {
         case ST_CUDA_WARP_SIZE: return 32;
         case ST_CUDA_MULTIPROCESSORS: return 132;
         case ST_CUDA_MAJOR: return 9;
-        case ST_CUDA_SHARED_OPT_IN: return 232448;
+        case 97: return 232448; /* the most dynamic shared memory */
         default: return 0;
     }
 }

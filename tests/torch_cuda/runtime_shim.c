@@ -96,7 +96,7 @@ static int attribute_value(int attribute) {
         case ST_CUDA_MULTIPROCESSORS: return h100.multiprocessors;
         case RESIDENT_THREADS: return h100.resident_threads;
         case ST_CUDA_MAJOR: return h100.major;
-        case ST_CUDA_SHARED_OPT_IN: return (int)h100.shared_bytes_opt_in;
+        case 97: return (int)h100.shared_bytes_opt_in; /* the most dynamic shared memory */
         default: return 0;
     }
 }

@@ -125,7 +125,7 @@ def test_a_named_case_runs_with_quick_even_if_no_default_plan_picks_it(tmp_path)
 def test_a_compiler_error_names_the_file_and_its_line(tmp_path) -> None:
     variables = {**faulty(tmp_path, fault="typo", typo="MAX_GRID - 1u"), "ST_SELF_CHECK": "0", "ST_GPU_DUMP": str(tmp_path / "dump")}
     (case,) = check("--only", "topk/filter/f32", env=variables, status=1)["cases"]
-    number = 1 + (ROOT / "kernels/wgsl/locate.wgsl").read_text(encoding="utf-8").partition("MAX_GRID - 1u")[0].count("\n")
+    number = 1 + (ROOT / "kernels/select/filter/locate.wgsl").read_text(encoding="utf-8").partition("MAX_GRID - 1u")[0].count("\n")
     assert f"locate.wgsl:{number} " in case["detail"] and len(list(tmp_path.glob("dump/filter-*.wgsl"))) == 1
 
 

@@ -17,7 +17,7 @@
 #include "wgpu_devices.h"
 
 #include "engine/context_state.h"
-#include "gpu/fit.h"
+#include "gpu/select/fit.h"
 #include "losing_driver.h"
 #include "spiraltorch/spiraltorch.h"
 #include "wgpu/native/device_state.h"
@@ -86,22 +86,19 @@ typedef struct scene {
     st_gpu_buffer *source, *word;
 } scene;
 
-static st_status write_increment(const st_gpu_variant *variant, char *text, size_t capacity, size_t *length) {
-    static const char kernel[] = "@group(0) @binding(6) var<storage, read_write> state: array<u32>;\n"
-                                 "@compute @workgroup_size(1) fn main() { state[0] += 1u; }\n";
-    (void)variant;
-    *length = sizeof kernel - 1;
-    if (capacity <= *length) return ST_E_CAPACITY;
-    memcpy(text, kernel, sizeof kernel);
-    return ST_OK;
+static void put_increment(st_gpu_text *text) {
+    st_gpu_put(text, "@group(0) @binding(6) var<storage, read_write> state: array<u32>;\n"
+                     "@compute @workgroup_size(1) fn main() { state[0] += 1u; }\n");
 }
+
+static const st_gpu_kernel incrementing = {.name = "increment", .write = put_increment};
 
 /* Appends a pass that adds 1 to the word. The kernel reads no parameters, so their buffer can be given back at once. */
 static st_status increment(const scene *s, WGPUCommandEncoder encoder, st_gpu_timer *timer) {
-    static const st_gpu_program program = {.count = 1, .steps = {{.variant = {.kernel = 9001}, .groups = {1, 1}}}};
+    static const st_gpu_program program = {.count = 1, .steps = {{.variant = {.kernel = &incrementing}, .groups = {1, 1}}}};
     const st_gpu_bindings bindings = {.span = {[ST_GPU_STATE] = {s->word->handle, 0, s->word->bytes}}, .timer = timer};
     st_gpu_buffer *numbers;
-    const st_status status = st_wgpu_record(s->device, &program, &bindings, write_increment, encoder, &numbers);
+    const st_status status = st_gpu_record(&st_wgpu_calls, s->device, &program, &bindings, encoder, &numbers);
     st_wgpu_buffer_give(s->device, numbers);
     return status;
 }

@@ -12,12 +12,14 @@
 
 #include <cmocka.h>
 
+#include "kernel_names.h"
+#include "wgpu/wgpu_backend.h"
 #include "wgpu_devices.h"
 
-#include "gpu/band_program.h"
+#include "gpu/band/band_program.h"
 #include "wgpu/native/record.h"
-#include "gpu/view_program.h"
-#include "gpu/gpu_kernels.h"
+#include "gpu/view/view_program.h"
+#include "gpu_plan/kernel.h"
 #include "base/memory.h"
 #include "rank/reference.h"
 #include "rank/request.h"
@@ -82,7 +84,7 @@ static void run(struct memory memory[ST_GPU_BINDINGS]) {
         bindings.span[used[i]] = (st_gpu_span){buffers[i]->handle, 0, from->size};
     }
     assert_fine(st_wgpu_encoder(device, &encoder));
-    assert_fine(st_wgpu_record(device, &program, &bindings, st_gpu_source, encoder, &numbers));
+    assert_fine(st_gpu_record(&st_wgpu_calls, device, &program, &bindings, encoder, &numbers));
     assert_fine(st_wgpu_submit(device, encoder, "a test", &ticket));
     st_wgpu_buffer_give(device, numbers);
     for (int i = 0; i < USED; i++) {
@@ -158,7 +160,7 @@ static void check_band(struct band_case *band) {
     }
     assert_int_equal(starts[band->rows], total);
     assert_int_equal(wanted == ST_E_CAPACITY, (band->values || band->indices) && total > capacity);
-    const int written_again = program.count > 2 && program.steps[0].variant.kernel == ST_GPU_KERNEL_BAND_COUNT && wanted == ST_OK;
+    const int written_again = program.count > 2 && st_is_kernel(&program.steps[0].variant, "band_count") && wanted == ST_OK;
     const uint32_t *words = memory[ST_GPU_STATE].bytes;
     assert_int_equal(words[ST_GPU_STATE_READS], band->rows * (uint64_t)request.cols * (written_again ? 2 : 1));
     assert_int_equal(words[ST_GPU_STATE_FLAGS], 0);

@@ -10,6 +10,7 @@
 
 #include <cmocka.h>
 
+#include "wgpu/wgpu_backend.h"
 #include "wgpu_devices.h"
 
 #include <pthread.h>
@@ -31,7 +32,7 @@ static const char adding[] = "@group(0) @binding(0) var<storage, read> input: ar
                              "@group(0) @binding(1) var<uniform> numbers: array<vec4<u32>, 4>;\n"
                              "@group(0) @binding(3) var<storage, read_write> values: array<atomic<u32>>;\n"
                              "@compute @workgroup_size(64) fn main(@builtin(global_invocation_id) id: vec3<u32>) {\n"
-                             "    if (id.x < arrayLength(&input)) { atomicStore(&values[id.x], input[id.x] + numbers[0].x + BITSu); }\n"
+                             "    if (id.x < arrayLength(&input)) { atomicStore(&values[id.x], input[id.x] + numbers[0].x + BITS); }\n"
                              "}\n";
 
 /* Runs for numbers.rows turns, doing what no compiler can foresee. */
@@ -43,21 +44,18 @@ static const char looping[] = "@group(0) @binding(1) var<uniform> numbers: array
 
 static const char refused[] = "@compute @workgroup_size(64) fn main() { let x: u32 = 1.5; }\n";
 
-enum { ADDING = 9001, LOOPING = 9002, REFUSED = 9003 };
-
-static st_status write_text(const st_gpu_variant *variant, char *text, size_t capacity, size_t *length) {
-    char whole[1024];
-    const char *kernel = variant->kernel == ADDING ? adding : variant->kernel == LOOPING ? looping : refused;
-    const char *mark = strstr(kernel, "BITS");
-    if (mark == NULL)
-        snprintf(whole, sizeof whole, "%s", kernel);
-    else
-        snprintf(whole, sizeof whole, "%.*s%u%s", (int)(mark - kernel), kernel, variant->bits, mark + 4);
-    *length = strlen(whole);
-    if (capacity <= *length) return ST_E_CAPACITY;
-    memcpy(text, whole, *length + 1);
-    return ST_OK;
+static void put_adding(st_gpu_text *text) {
+    st_gpu_put_constant(text, "BITS", text->variant->bits);
+    st_gpu_put(text, adding);
 }
+
+static void put_looping(st_gpu_text *text) { st_gpu_put(text, looping); }
+
+static void put_refused(st_gpu_text *text) { st_gpu_put(text, refused); }
+
+static const st_gpu_kernel kernels[] = {
+    {.name = "adding", .write = put_adding}, {.name = "looping", .write = put_looping}, {.name = "refused", .write = put_refused}};
+enum { ADDING, LOOPING, REFUSED };
 
 static void assert_fine(st_status status) {
     if (status != ST_OK) print_error("%s: %s\n", st_status_name(status), st_last_message());
@@ -77,7 +75,7 @@ static st_gpu_program *program_of(uint32_t kernel, uint32_t bits, uint32_t first
     st_gpu_program *program = calloc(1, sizeof *program);
     assert_non_null(program);
     program->count = 1;
-    program->steps[0].variant = (st_gpu_variant){.kernel = kernel, .bits = bits};
+    program->steps[0].variant = (st_gpu_variant){.kernel = &kernels[kernel], .workgroup = 64, .bits = bits};
     program->steps[0].groups[0] = groups;
     program->steps[0].groups[1] = 1;
     program->steps[0].input.bytes = input_bytes;
@@ -92,7 +90,7 @@ static st_status begin(st_wgpu_device *device, const st_gpu_program *program, co
     *ticket = 0;
     st_status status = st_wgpu_encoder(device, &encoder);
     if (status != ST_OK) return status;
-    status = st_wgpu_record(device, program, bindings, write_text, encoder, &numbers);
+    status = st_gpu_record(&st_wgpu_calls, device, program, bindings, encoder, &numbers);
     if (status != ST_OK) {
         st_wgpu_encoder_drop(device, encoder);
         return status;
@@ -147,7 +145,7 @@ static void test_a_program_runs(void **state) {
             assert_fine(add(device, bits, addend, &right));
             assert_true(right);
         }
-    assert_int_equal(st_wgpu_pipelines_compiled(device), 3 + (info.caps.subgroup != 0)); /* one asks for the lanes */
+    assert_int_equal(device->kernels.compilations, 3 + (info.caps.subgroup != 0)); /* one asks for the lanes */
     st_wgpu_device_close(device);
 }
 
@@ -157,12 +155,12 @@ static void test_the_cache_is_bounded(void **state) {
     st_wgpu_device *device = opened_device(NULL);
     st_wgpu_counts counts;
     int right;
-    for (uint32_t bits = 0; bits < ST_WGPU_MOST_PIPELINES + 40; bits++) {
+    for (uint32_t bits = 0; bits < ST_GPU_MAX_KERNELS + 40; bits++) {
         assert_fine(add(device, bits, 1, &right));
         assert_true(right);
     }
     st_wgpu_device_counts(device, &counts);
-    assert_in_range(counts.pipelines, ST_WGPU_MOST_PIPELINES / 4, ST_WGPU_MOST_PIPELINES);
+    assert_in_range(counts.pipelines, ST_GPU_MAX_KERNELS, ST_GPU_MAX_KERNELS + 1); /* and that of the receipts */
     st_wgpu_device_close(device);
 }
 
@@ -175,7 +173,7 @@ static void test_a_refused_kernel_is_named(void **state) {
     int right;
     for (int again = 0; again < 2; again++) {
         assert_int_equal(begin(device, program, &nothing, &ticket), ST_E_UNSUPPORTED);
-        assert_non_null(strstr(st_last_message(), "WGSL kernel 9003 (16 bits"));
+        assert_non_null(strstr(st_last_message(), "WGSL kernel refused (64 threads"));
         assert_non_null(strstr(st_last_message(), "AbstractFloat"));
     }
     free(program);
@@ -302,7 +300,7 @@ static void test_eight_threads(void **state) {
     }
     st_device_info info;
     st_wgpu_device_info(device, &info);
-    assert_int_equal(st_wgpu_pipelines_compiled(device), 5 + (info.caps.subgroup != 0)); /* each compiled once */
+    assert_int_equal(device->kernels.compilations, 5 + (info.caps.subgroup != 0)); /* each compiled once */
     st_wgpu_device_close(device);
 }
 

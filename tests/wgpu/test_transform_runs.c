@@ -19,7 +19,7 @@
 
 #include "base/memory.h"
 #include "failing_host.h"
-#include "gpu/fft_calls.h"
+#include "gpu/fft/fft_calls.h"
 #include "spectral/fft_request.h"
 #include "spiraltorch/spiraltorch.h"
 #include "wgpu/native/device.h"

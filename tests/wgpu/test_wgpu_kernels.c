@@ -12,13 +12,15 @@
 
 #include <cmocka.h>
 
+#include "kernel_names.h"
+#include "wgpu/wgpu_backend.h"
 #include "wgpu_devices.h"
 
 #include "wgpu/native/record.h"
-#include "gpu/gpu_kernels.h"
+#include "gpu_plan/kernel.h"
 #include "base/memory.h"
 #include "device/caps.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
 #include "random_elements.h"
 #include "rank/reference.h"
 #include "rank/request.h"
@@ -64,7 +66,7 @@ static void run(const st_gpu_layout *layout, const void *input, void *values, vo
     assert_fine(st_wgpu_upload(device, buffers[ST_GPU_INPUT]->handle, 0, input, layout->input_bytes));
     assert_fine(st_wgpu_upload(device, buffers[ST_GPU_STATE]->handle, 0, words, ST_GPU_STATE_WORDS * 4));
     assert_fine(st_wgpu_encoder(device, &encoder));
-    assert_fine(st_wgpu_record(device, &program, &bindings, st_gpu_source, encoder, &numbers));
+    assert_fine(st_gpu_record(&st_wgpu_calls, device, &program, &bindings, encoder, &numbers));
     assert_fine(st_wgpu_submit(device, encoder, "a test", &ticket));
     st_wgpu_buffer_give(device, numbers);
     assert_fine(st_wgpu_finish(device, ticket, "a test"));
@@ -165,7 +167,7 @@ static void test_rows_that_no_binding_holds(void **state) {
         choice.wg = 64;
         choice.ch = st_random_below(&randomness, 2) ? 0 : 1000;
         check(&request, &choice, &limits, (st_data)st_random_below(&randomness, ST_DATA_COUNT));
-        ranged += program.steps[program.count - 1].variant.kernel == ST_GPU_KERNEL_PICK;
+        ranged += st_is_kernel(&program.steps[program.count - 1].variant, "pick");
     }
     assert_true(ranged > 8);
 }

@@ -36,8 +36,7 @@ enum {
     ST_CUDA_MULTIPROCESSORS = 16,
     ST_CUDA_L2_BYTES = 38,
     ST_CUDA_MAJOR = 75, /* compute capability */
-    ST_CUDA_MINOR = 76,
-    ST_CUDA_SHARED_OPT_IN = 97 /* of a block, opt-in per function */
+    ST_CUDA_MINOR = 76
 };
 
 /* CUpointer_attribute */

@@ -3,9 +3,9 @@
 #ifndef ST_SIMT_INTEROP_H
 #define ST_SIMT_INTEROP_H
 
-#include "gpu/gpu_calls.h"
-#include "gpu/merge_program.h"
-#include "gpu/quantile_program.h"
+#include "gpu/device/gpu_calls.h"
+#include "gpu/select/merge_program.h"
+#include "gpu/select/quantile_program.h"
 #include "spiraltorch/backend.h"
 #include "spiraltorch/gpu.h"
 

@@ -3,7 +3,7 @@
 #include "simt/simt_backend.h"
 
 #include "device/caps.h"
-#include "gpu/gpu_backend.h"
+#include "gpu/device/gpu_backend.h"
 
 /*
  * The version of the kernels, which tuning tables record. As in cpu_backend.c, add 0x100 if and only if a kernel change makes existing

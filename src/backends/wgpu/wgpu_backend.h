@@ -6,7 +6,7 @@
 #ifndef ST_WGPU_BACKEND_H
 #define ST_WGPU_BACKEND_H
 
-#include "gpu/gpu_calls.h"
+#include "gpu/device/gpu_calls.h"
 #include "spiraltorch/backend.h"
 #include "wgpu/adapters.h"
 

@@ -39,6 +39,11 @@ int64_t st_caps_enough_groups(const st_device_caps *caps);
  */
 int st_caps_takes_turns(const st_device_caps *caps);
 
+/* 1 for wgpu, cuda, hip and mps. */
+int st_is_gpu(int32_t backend);
+
+static inline int st_gpu_is_simt(int32_t backend) { return backend == ST_BACKEND_CUDA || backend == ST_BACKEND_HIP; }
+
 /* "cpu", "wgpu", "cuda", "hip", "mps" for ST_BACKEND_CPU to ST_BACKEND_MPS; NULL for any other number. */
 const char *st_backend_name(int32_t backend);
 

@@ -13,7 +13,7 @@ enum { MOST_COLUMNS = 1 << 30, MOST_TILE = 1 << 20 };
 
 static const st_choice_field fields[ST_FIELDS] = {
     [ST_FIELD_MK] = FIELD(mk, "mk", ST_MK_BITONIC, ST_MK_RADIX),
-    [ST_FIELD_MKD] = FIELD(mkd, "mkd", ST_MKD_AUTO, ST_MKD_FILTER),
+    [ST_FIELD_MKD] = FIELD(mkd, "mkd", ST_MKD_AUTO, ST_MKD_PORTABLE),
     [ST_FIELD_USE_2CE] = FIELD(use_2ce, "u2", 0, 1),
     [ST_FIELD_WG] = FIELD(wg, "wg", 0, 4096),
     [ST_FIELD_KL] = FIELD(kl, "kl", 0, 64),
@@ -59,6 +59,6 @@ const char *st_mk_name(int32_t mk) {
 }
 
 const char *st_mkd_name(int32_t mkd) {
-    static const char *const names[] = {"auto", "heap", "kway", "bitonic", "warp_heap", "warp_bitonic", "filter"};
-    return mkd >= ST_MKD_AUTO && mkd <= ST_MKD_FILTER ? names[mkd] : "?";
+    static const char *const names[] = {"auto", "heap", "kway", "bitonic", "warp_heap", "warp_bitonic", "filter", "portable"};
+    return mkd >= ST_MKD_AUTO && mkd <= ST_MKD_PORTABLE ? names[mkd] : "?";
 }

@@ -32,12 +32,6 @@ typedef struct st_registry {
 /* Gives the optional calls that are NULL the defaults that backend.h lists. */
 void st_backend_fill_defaults(st_backend *backend);
 
-/* A GPU backend without a device or a self. It plans for any caps as every GPU backend does, and runs nothing. */
-st_backend st_absent_gpu_backend(const char *name);
-
-/* Fills all but position 0 with the four GPU backends as absent: they plan, but do not run. Closes no backend. */
-void st_registry_reset_gpus(st_registry *registry);
-
 /* Puts the first device of an own backend, that of info->caps, at its position, with the caps that plans for it use. */
 void st_registry_place(st_registry *registry, const st_backend *backend, const st_device_info *info);
 

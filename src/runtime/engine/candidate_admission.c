@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "device/gpu_rules.h"
+#include "device/caps.h"
 #include "engine/measuring.h"
 #include "spiraltorch/parallel.h"
 

@@ -8,7 +8,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/memory.h"
-#include "device/gpu_defaults.h"
+#include "gpu_plan/substitutes.h"
 #include "engine/cpu_context.h"
 #include "engine/online_tuning.h"
 #include "engine/slow_rules.h"

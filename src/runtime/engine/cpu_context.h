@@ -11,7 +11,7 @@
 #include "engine/default_context.h"
 #include "engine/online_tuning.h"
 #include "engine/planning.h"
-#include "gpu/window_run.h"
+#include "gpu/select/window_run.h"
 
 /* A context with only the CPU has `decide`, and never calls the others. */
 typedef struct st_extensions {

@@ -7,7 +7,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/struct_size.h"
-#include "device/gpu_substitutes.h"
+#include "gpu_plan/substitutes.h"
 #include "engine/default_context.h"
 #include "engine/online_tuning.h"
 #include "engine/planning.h"

@@ -6,7 +6,7 @@
 #include "device/normalise.h"
 #include "engine/memories.h"
 #include "engine/planning.h"
-#include "gpu/fft_calls.h"
+#include "gpu/fft/fft_calls.h"
 #include "spectral/fft_request.h"
 
 enum { CPU = ST_BACKEND_CPU - 1 };

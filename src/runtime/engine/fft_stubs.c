@@ -4,7 +4,6 @@
  * these functions only for ST_FFT requests, which those modules never make.
  */
 #include "cpu/cpu_fft_model.h"
-#include "device/gpu_fft_model.h"
 
 #ifdef ST_SMALL
 #pragma GCC diagnostic ignored "-Wunused-parameter"
@@ -22,7 +21,4 @@ int32_t st_transform_candidates(REQUEST, CAPS, st_choice *choices, int32_t capac
 void st_transform_normalise(REQUEST, CAPS, st_choice *choice) NEVER;
 void st_transform_fallback(REQUEST, CAPS, st_choice *choice) NEVER;
 void st_transform_describe(REQUEST, const st_choice *choice, st_isa isa, char name[64]) NEVER;
-
-int st_gpu_transform_legal(int32_t mk, int32_t mkd) NEVER;
-void st_gpu_transform_normalise(REQUEST, CAPS, st_choice *choice, st_changes *changes) NEVER;
 #endif

@@ -16,6 +16,7 @@
 #include "base/fp_env.h"
 #include "engine/context_state.h"
 #include "engine/online_tuning.h"
+#include "gpu_plan/planner.h"
 
 enum {
     FIRST_GPU = ST_BACKEND_CPU, /* index in the registry; the CPU is at ST_BACKEND_CPU - 1 */

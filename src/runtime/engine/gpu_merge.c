@@ -5,9 +5,9 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/struct_size.h"
-#include "device/gpu_rules.h"
+#include "device/caps.h"
 #include "engine/memories.h"
-#include "gpu/merge_program.h"
+#include "gpu/select/merge_program.h"
 #include "simt/interop.h"
 
 struct st_gpu_merge {

@@ -7,11 +7,9 @@
 #include "engine/gpu_quantiles.h"
 
 #include "base/fail.h"
-#include "device/gpu_bisection.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_model.h"
-#include "device/gpu_rules.h"
 #include "engine/planning.h"
+#include "gpu/select/window_run.h"
+#include "gpu_plan/substitutes.h"
 #include "rank/element_number.h"
 #include "rank/quantile_math.h"
 
@@ -126,7 +124,7 @@ static st_status plan_windows(st_context *context, st_gpu_quantiles *quantiles, 
         const st_status status = plan_window(context, request, lo, lo + quantiles->width, counts_nan, &quantiles->plans[i], ns);
         if (status != ST_OK) return status;
         quantiles->counting.first_ranks[i] = (uint32_t)lo;
-        if (counts_nan && st_gpu_has_thread_per_row(&quantiles->plans[i].request, &quantiles->plans[i].choice)) by_one_thread = i;
+        if (counts_nan && st_gpu_method_of_plan(&quantiles->plans[i])->traits & ST_METHOD_THREAD_PER_ROW) by_one_thread = i;
     }
     quantiles->counting.windows = counts_nan ? count : 0;
     quantiles->counting.flags |= ST_GPU_NUMBERS_COUNTS;
@@ -135,25 +133,20 @@ static st_status plan_windows(st_context *context, st_gpu_quantiles *quantiles, 
     return ST_OK;
 }
 
-/* Only a network counts the NaNs of a short row, and it needs all columns in one binding. */
-static int is_too_scattered(const st_quantile_request *request) {
-    return request->cols <= ST_GPU_MAX_NETWORK_COLS && st_gpu_row_is_scattered(request->cols, request->col_stride, request->dtype);
-}
-
 st_status st_gpu_plan_quantiles(st_context *context, st_gpu_quantiles *quantiles) {
     const st_quantile_request *request = &quantiles->request;
     const int omits_nan = st_is_float(request->dtype) && request->nan == ST_QUANTILE_NAN_OMITTED;
     const span all = omits_nan ? find_moving_windows(quantiles) : find_fixed_windows(quantiles);
     if (request->rows > UINT32_MAX / 2 || request->value_row_stride > UINT32_MAX || request->value_stride > UINT32_MAX)
         return st_fail(ST_E_UNSUPPORTED, "rows or a stride of values is too large for 32-bit indices; pass fewer rows at a time");
-    const int has_windows =
-        !all.has_too_many && !is_too_scattered(request) && request->rows * quantiles->width * quantiles->windows.count <= UINT32_MAX;
+    const int has_windows = !all.has_too_many && !st_gpu_is_too_scattered(request->cols, request->col_stride, request->dtype) &&
+                            request->rows * quantiles->width * quantiles->windows.count <= UINT32_MAX;
     double windows_ns = 0, span_ns = 0;
     st_plan spanning;
     st_status status = has_windows ? plan_windows(context, quantiles, &windows_ns) : ST_OK;
-    /* Bisection repeats its search for each window, so sorting the rows may be faster. */
+    /* If a method repeats its search for each window, sorting the rows may be faster. */
     const st_plan *first = &quantiles->plans[0];
-    if (status != ST_OK || (quantiles->is_shared && !st_gpu_uses_bisection(&first->request, &first->choice))) return status;
+    if (status != ST_OK || (quantiles->is_shared && !(st_gpu_method_of_plan(first)->traits & ST_METHOD_REPEATS_SEARCH))) return status;
     status = plan_window(context, request, all.lo, all.hi, 0, &spanning, &span_ns);
     /* Counting takes about a tenth longer, and a span near the last rank shows a NaN for free. */
     if (quantiles->counting.windows > 0) windows_ns *= 1.1;

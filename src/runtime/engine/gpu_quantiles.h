@@ -3,7 +3,7 @@
 #ifndef ST_ENGINE_GPU_QUANTILES_H
 #define ST_ENGINE_GPU_QUANTILES_H
 
-#include "gpu/quantile_program.h"
+#include "gpu/select/quantile_program.h"
 #include "spiraltorch/context.h"
 
 /* The selection of ranks [lo, hi) from the rows of a quantile request. */

@@ -8,7 +8,7 @@
 #include "base/fail.h"
 #include "base/memory.h"
 #include "base/parse_boolean.h"
-#include "gpu/self_check.h"
+#include "gpu/check/self_check.h"
 #include "simt/simt_probe.h"
 #include "wgpu/wgpu_probe.h"
 

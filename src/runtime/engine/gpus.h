@@ -26,7 +26,7 @@ st_status st_gpus_find(const st_host *host, const st_gpus *gpus, st_registry *re
 /* If the backend's GPU has had to fall back to other kernels, adds that to info->reason. Thread-safe. */
 void st_gpus_note_fallback(const st_backend *backend, st_device_info *info);
 
-/* The findings about a backend's GPU (gpu_substitutes.h), or 0 if it has none. Thread-safe. */
+/* The findings about a backend's GPU (gpu_plan/substitutes.h), or 0 if it has none. Thread-safe. */
 uint32_t st_gpus_findings(const st_backend *backend);
 
 /* The settings of one backend. */

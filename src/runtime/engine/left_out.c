@@ -12,8 +12,8 @@
 #include "engine/kernel_trial.h"
 #include "engine/online_tuning.h"
 #include "engine/resident_tuning.h"
-#include "gpu/fft_calls.h"
-#include "gpu/window_run.h"
+#include "gpu/fft/fft_calls.h"
+#include "gpu/select/window_run.h"
 #include "online/learning_settings.h"
 
 #pragma GCC diagnostic ignored "-Wunused-parameter"

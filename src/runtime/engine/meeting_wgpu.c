@@ -7,7 +7,7 @@
 #include "base/fp_env.h"
 #include "engine/memories.h"
 #include "engine/planning.h"
-#include "gpu/gpu_run.h"
+#include "gpu/device/gpu_run.h"
 #include "rank/request.h"
 #include "spiraltorch/wgpu.h"
 #include "wgpu/wgpu_backend.h"

@@ -15,7 +15,7 @@
 #include "engine/quantiles.h"
 #include "engine/statistic_job.h"
 #include "engine/transfer.h"
-#include "gpu/window_run.h"
+#include "gpu/select/window_run.h"
 #include "rank/request.h"
 #include "spiraltorch/rank.h"
 

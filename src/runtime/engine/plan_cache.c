@@ -34,7 +34,7 @@ st_plan_key st_plan_key_of(const st_rank_request *request, int32_t position, con
                           pair(request->order, request->outputs), pair(request->descending, request->threads),
                           (uint64_t)request->rows, (uint64_t)request->cols, (uint64_t)request->k, (uint64_t)request->lo,
                           (uint64_t)request->hi, (uint64_t)request->row_stride, (uint64_t)request->col_stride,
-                          pair(position, caps->backend), pair(caps->subgroup, caps->lanes),
+                          pair(position, caps->backend), pair(2 * (int32_t)caps->architecture + caps->subgroup, caps->lanes),
                           pair(caps->max_workgroup, caps->compute_units), (uint64_t)caps->shared_mem, (uint64_t)caps->l2_cache,
                           (uint64_t)caps->l3_cache, bandwidth}};
 }

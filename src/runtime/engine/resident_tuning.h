@@ -5,7 +5,7 @@
 
 #include "engine/context_state.h"
 #include "engine/robustness.h"
-#include "gpu/gpu_run.h"
+#include "gpu/device/gpu_run.h"
 
 /* What differs for calls of prepared plans, which run on the caller's stream and in the caller's scratch memory. */
 typedef struct st_preparer {

@@ -14,7 +14,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "device/gpu_rules.h"
+#include "device/caps.h"
 #include "engine/measuring.h"
 #include "engine/planning.h"
 #include "engine/verification.h"

@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "base/output_strides.h"
 #include "base/struct_size.h"
-#include "device/gpu_rules.h"
+#include "device/caps.h"
 #include "engine/gpu_quantiles.h"
 #include "engine/memories.h"
 #include "engine/planning.h"

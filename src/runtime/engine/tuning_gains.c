@@ -11,9 +11,9 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "device/choice_fields.h"
-#include "device/gpu_substitutes.h"
 #include "engine/measuring.h"
 #include "engine/planning.h"
+#include "gpu_plan/substitutes.h"
 #include "tuner/tuner_statistics.h"
 #include "tuner/tuner_survey.h"
 

@@ -8,8 +8,7 @@
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "device/choice_fields.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
 #include "rank/request.h"
 #include "table/table.h"
 

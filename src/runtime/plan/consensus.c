@@ -9,7 +9,7 @@
 #include "base/fail.h"
 #include "base/min_max.h"
 #include "device/choice_fields.h"
-#include "device/gpu_substitutes.h"
+#include "gpu_plan/substitutes.h"
 #include "plan/choose.h"
 #include "plan/consensus_inputs.h"
 #include "plan/fallback.h"

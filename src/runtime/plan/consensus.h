@@ -31,7 +31,7 @@ size_t st_consensus_bytes(const st_rule_book *book);
 
 typedef struct st_agreement {
     st_choice choice;  /* to plan with, normalized */
-    st_choice running; /* the same, unless its kernel hands over to the filter (gpu_substitutes.h) */
+    st_choice running; /* the same, unless its kernel hands over to the filter (gpu_plan/substitutes.h) */
     int32_t source;    /* ST_SOURCE_* */
 } st_agreement;
 

@@ -5,7 +5,7 @@
 
 #include "base/fail.h"
 #include "device/choice_fields.h"
-#include "device/gpu_rules.h"
+#include "device/caps.h"
 #include "plan/decide.h"
 #include "rank/kinds.h"
 

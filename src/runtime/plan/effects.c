@@ -8,12 +8,8 @@
 
 #include "device/caps.h"
 #include "device/choice_fields.h"
-#include "device/gpu_bisection.h"
-#include "device/gpu_filter_sizes.h"
-#include "device/gpu_held_row.h"
-#include "device/gpu_matmul_model.h"
-#include "device/gpu_rules.h"
-#include "device/gpu_substitutes.h"
+#include "gpu_plan/gpu_matmul_model.h"
+#include "gpu_plan/substitutes.h"
 #include "rank/kinds.h"
 #include "rank/request.h"
 
@@ -35,18 +31,6 @@ static const char *cpu_family(const st_choice *choice) {
     }
     if (choice->mkd == ST_MKD_HEAP) return "a heap of the best elements, whose root is the threshold";
     return "threshold filter: pruning a full candidate buffer tightens the threshold";
-}
-
-static const char *gpu_family(const st_choice *choice) {
-    switch (choice->mk) {
-        case ST_MK_BITONIC: return "tiles sorted by bitonic networks and merged";
-        case ST_MK_WARP: return "a sorted queue in the registers of a subgroup";
-        case ST_MK_RADIX: return "radix select: one histogram per digit narrows down the last rank";
-        default: break;
-    }
-    if (choice->mkd == ST_MKD_HEAP) return "a heap for each subgroup in shared memory";
-    if (choice->mkd == ST_MKD_KWAY) return "k-way merge of sorted runs in shared memory";
-    return "threshold filter: bounds from a sample, one sweep, and a bucket sort";
 }
 
 /* Fields that mean the same everywhere; 0 where the backend has the word. */
@@ -78,7 +62,7 @@ static int shared_effect(const st_plan *plan, int32_t field, char line[96], int3
 
 static void cpu_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
     const st_choice *choice = &plan->choice;
-    const int collects = st_gpu_uses_filter(choice) || choice->mk == ST_MK_WARP;
+    const int collects = choice->mk == ST_MK_WARP || (choice->mk == ST_MK_SHARED && (choice->mkd == ST_MKD_AUTO || choice->mkd == ST_MKD_FILTER));
     const int blocks = collects || (choice->mk == ST_MK_SHARED && choice->mkd == ST_MKD_HEAP);
     *active = 1;
     switch (field) {
@@ -109,107 +93,10 @@ static void cpu_effect(const st_plan *plan, int32_t field, char line[96], int32_
     }
 }
 
-/* A thread per row, and the radix sort of whole rows, have no tiles or chunks to size. 0 for other kernels and fields. */
-static int gpu_sort_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
-    const st_rank_request *request = &plan->request;
-    const int by_one_thread = st_gpu_has_thread_per_row(request, &plan->choice);
-    if (!by_one_thread && !st_gpu_uses_radix_sort(request, &plan->choice)) return 0;
-    switch (field) {
-        case ST_FIELD_MK:
-            if (st_gpu_uses_bisection(request, &plan->choice))
-                say(line, "bisection of the keys in the registers of one thread");
-            else
-                say(line, by_one_thread ? "a sorting network in the registers of one thread" : "a stable radix sort of whole rows");
-            return 1;
-        case ST_FIELD_USE_2CE:
-            say(line, by_one_thread ? "one dispatch, with one thread per row" : "three dispatches per digit, with many workgroups per row");
-            return 1;
-        case ST_FIELD_CH:
-        case ST_FIELD_TILE:
-        case ST_FIELD_CTILE:
-            *active = 0;
-            say(line, by_one_thread ? "no effect: a thread holds a whole row" : "no effect: whole rows are sorted");
-            return 1;
-        default: return 0;
-    }
-}
-
-/* 0 for other kernels and fields. */
-static int gpu_held_row_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
-    if (st_gpu_held_keys(&plan->request, &plan->choice, st_caps_shared_budget(&plan->caps)) == 0) return 0;
-    switch (field) {
-        case ST_FIELD_MK: say(line, "radix select of a row in the registers of one workgroup, without a sample or a sort"); return 1;
-        case ST_FIELD_CH:
-        case ST_FIELD_TILE:
-        case ST_FIELD_CTILE:
-            *active = 0;
-            say(line, "no effect: a workgroup holds a whole row");
-            return 1;
-        default: return 0;
-    }
-}
-
-/* 0 for other kernels and fields. */
-static int gpu_filter_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
-    const st_choice *choice = &plan->choice;
-    if (!st_gpu_uses_filter(choice) || st_request_width(&plan->request) == 0 || plan->request.rows == 0) return 0;
-    const st_gpu_filter_split split = st_gpu_filter_split_of(&plan->request, choice, plan->caps.compute_units, 0);
-    switch (field) {
-        case ST_FIELD_USE_2CE:
-            if (!split.shares_sample) return 0;
-            say(line, "two dispatches: %d workgroups list a row's candidates, and one sorts them", (int)split.pieces);
-            return 1;
-        case ST_FIELD_CH:
-            *active = choice->use_2ce;
-            if (*active) return 0;
-            say(line, "no effect: a workgroup sweeps the whole row");
-            return 1;
-        case ST_FIELD_TILE:
-            *active = choice->use_2ce || st_gpu_filter_row_sizes(&plan->request).draws > 0;
-            say(line, *active ? "loads per scan step" : "no effect: short rows are sorted by buckets, without a scan");
-            return 1;
-        default: return 0;
-    }
-}
-
 static void gpu_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
-    const st_choice *choice = &plan->choice;
-    *active = 1;
-    if (gpu_sort_effect(plan, field, line, active) || gpu_held_row_effect(plan, field, line, active)) return;
-    if (gpu_filter_effect(plan, field, line, active)) return;
-    switch (field) {
-        case ST_FIELD_MK: say(line, "%s", gpu_family(choice)); return;
-        case ST_FIELD_MKD: say(line, "strategy %s of the family %s", st_mkd_name(choice->mkd), st_mk_name(choice->mk)); return;
-        case ST_FIELD_USE_2CE:
-            say(line, !choice->use_2ce            ? "one dispatch, with one workgroup per row"
-                      : choice->mk == ST_MK_RADIX ? "the chunks of a long row share one histogram per digit"
-                                                  : "two dispatches: select from chunks of a row, then merge");
-            return;
-        case ST_FIELD_WG: say(line, "threads per workgroup, %d subgroups of %d lanes", choice->wg / plan->caps.lanes, plan->caps.lanes); return;
-        case ST_FIELD_KL:
-            *active = choice->mk == ST_MK_WARP;
-            say(line, *active ? "elements in each lane's queue" : "no effect: this family has no lane queues");
-            return;
-        case ST_FIELD_CH:
-            *active = choice->mk != ST_MK_RADIX || choice->use_2ce;
-            if (!*active)
-                say(line, "no effect: digits are counted over the whole row");
-            else if (choice->ch != 0)
-                say(line, "columns that a workgroup takes at a time");
-            else
-                say(line, choice->use_2ce ? "chunks are sized to fill the device" : "the whole row in one chunk");
-            return;
-        case ST_FIELD_TILE: say(line, "columns per scan step"); return;
-        default:
-            *active = choice->mk == ST_MK_RADIX || (choice->mk == ST_MK_SHARED && choice->mkd != ST_MKD_HEAP);
-            if (!*active)
-                say(line, "no effect: nothing is compacted");
-            else if (choice->mk == ST_MK_RADIX)
-                say(line, "columns per compaction step");
-            else
-                say(line, st_gpu_uses_filter(choice) ? "candidates per step of the bucket sort" : "elements of a sorted run");
-            return;
-    }
+    static const char none[] = "no effect";
+    st_gpu_explain(&plan->request, &plan->choice, &plan->caps, field, line);
+    *active = strncmp(line, none, sizeof none - 1) != 0;
 }
 
 /* What st_transform_describe writes behind the radix. */
@@ -271,9 +158,10 @@ static void matmul_effect(const st_plan *plan, int32_t field, char line[96], int
 }
 
 static void handed_over_effect(const st_plan *plan, int32_t field, char line[96], int32_t *active) {
+    const st_choice running = st_gpu_running_choice(plan);
     *active = field == ST_FIELD_MK || field == ST_FIELD_MKD;
     if (field == ST_FIELD_MK)
-        say(line, "%s", gpu_family(&(st_choice){.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER}));
+        st_gpu_explain(&plan->request, &running, &plan->caps, field, line);
     else if (field == ST_FIELD_MKD)
         say(line, "strategy %s, which hands over to the filter", st_mkd_name(plan->choice.mkd));
     else

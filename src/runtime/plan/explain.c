@@ -8,7 +8,9 @@
 #include <string.h>
 
 #include "base/fail.h"
+#include "device/caps.h"
 #include "device/choice_fields.h"
+#include "gpu_plan/rates.h"
 #include "plan/effects.h"
 #include "rank/request.h"
 
@@ -89,6 +91,7 @@ static void put_caps(st_text_page *page, const st_device_caps *caps) {
     else
         st_text_page_put(page, "  caps       %d lanes, subgroups %s, workgroups up to %d, shared memory %s\n", caps->lanes,
             caps->subgroup ? "yes" : "no", caps->max_workgroup, shared);
+    if (st_is_gpu(caps->backend)) st_text_page_put(page, "  rates      %s\n", st_gpu_rates_of(caps)->source);
 }
 
 /* The following two return the lines that they took. */

@@ -6,13 +6,12 @@
 
 #include "cpu/cpu_backend.h"
 #include "device/choice_fields.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
 
 /* A legal pair, where the backend names no candidate of its own. */
 static void first_legal(const st_backend *backend, int32_t kind, st_choice *choice) {
     for (int32_t mk = ST_MK_BITONIC; mk <= ST_MK_RADIX; mk++)
-        for (int32_t mkd = ST_MKD_AUTO; mkd <= ST_MKD_FILTER; mkd++)
+        for (int32_t mkd = ST_MKD_AUTO; mkd <= ST_MKD_PORTABLE; mkd++)
             if (backend->legal(backend->self, kind, mk, mkd)) {
                 choice->mk = mk;
                 choice->mkd = mkd;

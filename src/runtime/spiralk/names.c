@@ -75,7 +75,7 @@ int32_t st_value_of_name(int32_t field, const char *name, size_t length) {
 
 const char *st_names_of(int32_t field) {
     return field == ST_FIELD_MK     ? "bitonic, shared, warp, radix"
-           : field == ST_FIELD_MKD  ? "auto, heap, kway, bitonic, warp_heap, warp_bitonic, filter"
+           : field == ST_FIELD_MKD  ? "auto, heap, kway, bitonic, warp_heap, warp_bitonic, filter, portable"
            : field == ST_FIELD_ALGO ? "auto, heap, bitonic, kway"
                                     : NULL;
 }

@@ -9,7 +9,6 @@
 #include "base/processor.h"
 #include "base/show_text.h"
 #include "device/caps.h"
-#include "device/gpu_rules.h"
 #include "rank/call_form.h"
 
 st_device_identity st_identity_of(const st_registered *device) {

@@ -192,7 +192,6 @@ CALLS: dict[str, Callable[[], object]] = {
     "column/threshold_missed": lambda: st.topk(nullable(best_where_sampled(40_000, 600)), 100, nan="last"),
     "column/topk_of_copy": lambda: st.topk(ArrowColumn(3), 1),
     "gpu_filter/short_rows": lambda: st.topk(noise(2, 1000), 100, device="cuda:0"),
-    "gpu_filter/held_row": lambda: st.topk(noise(2, 1000), 500, sorted=False, device="cuda:0"),
     "nearest/scattered": lambda: st.nearest(noise(10, 1), np.arange(5000.0)[:, None], 5),
     "nearest/tied": lambda: st.nearest(np.zeros(3), noise(100, 3), 5, "dot"),
     "nearest/bit_panels": lambda: st.nearest(*[np.packbits(noise(1000, 256) > 0, axis=1)] * 2, 5, "hamming"),

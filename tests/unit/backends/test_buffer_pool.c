@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/memory.h"
-#include "gpu/buffer_pool.h"
+#include "gpu/device/buffer_pool.h"
 
 static int made, freed;
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "gpu/gpu_kernels.h"
+#include "gpu_plan/kernel.h"
 #include "gpu_ranks.h"
 
 enum { MAX_BATCH = 256, MAX_VARIANTS = 64 };
@@ -86,10 +86,10 @@ static void test_batches_of_held_rows(void **state) {
         compilations needed = of_batches(*state, shapes[i][0], shapes[i][1], ST_UNSORTED);
         add_batch(*state, 4096, shapes[i][0], shapes[i][1], ST_UNSORTED, &needed);
         assert_in_range(needed.kernels, 1, 2);
-        for (int j = 0; j < needed.kernels; j++) assert_int_equal(needed.variants[j].kernel, ST_GPU_KERNEL_HELD_ROW);
+        for (int j = 0; j < needed.kernels; j++) assert_string_equal(needed.variants[j].kernel->name, "held_row");
         assert_int_equal(needed.variants[needed.kernels - 1].workgroup, shapes[i][2]);
     }
-    assert_int_equal(of_batches(*state, 16385, 2048, ST_UNSORTED).variants[0].kernel, ST_GPU_KERNEL_FILTER);
+    assert_string_equal(of_batches(*state, 16385, 2048, ST_UNSORTED).variants[0].kernel->name, "filter");
 }
 
 int main(void) {

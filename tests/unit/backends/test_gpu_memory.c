@@ -9,8 +9,10 @@
 #include <cmocka.h>
 
 #include "device/caps.h"
-#include "gpu/gpu_kernels.h"
-#include "gpu/gpu_program.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/planner.h"
+#include "gpu_plan/program.h"
+#include "kernel_names.h"
 #include "rank/request.h"
 #include "spiraltorch/spiraltorch.h"
 #include "workgroup_memory.h"
@@ -19,18 +21,18 @@ enum { ROWS = 2, LANES = 32, THREADS = 256 };
 
 static const struct family {
     int32_t mk, mkd;
-    uint32_t kernel; /* that serves it */
-    int least;       /* 1: with a byte less, another kernel serves it. The filter would spill to scratch instead. */
-} families[] = {{ST_MK_BITONIC, ST_MKD_AUTO, ST_GPU_KERNEL_BITONIC, 1},
-                {ST_MK_BITONIC, ST_MKD_BITONIC, ST_GPU_KERNEL_BITONIC, 1},
-                {ST_MK_SHARED, ST_MKD_AUTO, ST_GPU_KERNEL_FILTER, 0},
-                {ST_MK_SHARED, ST_MKD_HEAP, ST_GPU_KERNEL_HEAP, 1},
-                {ST_MK_SHARED, ST_MKD_KWAY, ST_GPU_KERNEL_KWAY, 1},
-                {ST_MK_SHARED, ST_MKD_FILTER, ST_GPU_KERNEL_FILTER, 0},
-                {ST_MK_WARP, ST_MKD_AUTO, ST_GPU_KERNEL_QUEUE_HEAP, 0},
-                {ST_MK_WARP, ST_MKD_WARP_HEAP, ST_GPU_KERNEL_QUEUE_HEAP, 0},
-                {ST_MK_WARP, ST_MKD_WARP_BITONIC, ST_GPU_KERNEL_QUEUE_BITONIC, 0},
-                {ST_MK_RADIX, ST_MKD_AUTO, ST_GPU_KERNEL_RADIX, 0}};
+    const char *kernel; /* that serves it */
+    int least;          /* 1: with a byte less, another kernel serves it. The filter would spill to scratch instead. */
+} families[] = {{ST_MK_BITONIC, ST_MKD_AUTO, "bitonic", 1},
+                {ST_MK_BITONIC, ST_MKD_BITONIC, "bitonic", 1},
+                {ST_MK_SHARED, ST_MKD_AUTO, "filter", 0},
+                {ST_MK_SHARED, ST_MKD_HEAP, "heap", 1},
+                {ST_MK_SHARED, ST_MKD_KWAY, "kway", 1},
+                {ST_MK_SHARED, ST_MKD_FILTER, "filter", 0},
+                {ST_MK_WARP, ST_MKD_AUTO, "queue_heap", 0},
+                {ST_MK_WARP, ST_MKD_WARP_HEAP, "queue_heap", 0},
+                {ST_MK_WARP, ST_MKD_WARP_BITONIC, "queue_bitonic", 0},
+                {ST_MK_RADIX, ST_MKD_AUTO, "radix", 0}};
 enum { FAMILIES = sizeof families / sizeof families[0] };
 
 static st_rank_request request_of(int32_t kind, int64_t cols, int64_t k, st_dtype dtype) {
@@ -43,10 +45,10 @@ static st_rank_request request_of(int32_t kind, int64_t cols, int64_t k, st_dtyp
 }
 
 /* The kernel of a program's first step, with so much shared memory; each step declares no more. */
-static uint32_t compose(const st_rank_request *request, const st_choice *choice, int64_t shared) {
+static const char *compose(const st_rank_request *request, const st_choice *choice, int64_t shared) {
     static st_gpu_program program;
     static char text[1 << 17];
-    const st_gpu_limits limits = {(uint64_t)2 << 30, 2048, (uint32_t)shared, 65535, LANES, 0, 256};
+    const st_gpu_limits limits = {(uint64_t)2 << 30, 2048, (uint32_t)shared, 65535, LANES, 0, 256, 0, 0};
     const uint64_t size = (uint64_t)st_dtype_size(request->dtype), width = (uint64_t)st_request_width(request);
     const st_gpu_layout layout = {.input_bytes = (uint64_t)(ROWS * request->cols) * size,
                                   .values_bytes = ROWS * width * size,
@@ -62,7 +64,7 @@ static uint32_t compose(const st_rank_request *request, const st_choice *choice,
         assert_int_equal(st_gpu_source(&program.steps[i].variant, text, sizeof text, &length), ST_OK);
         assert_in_range(st_declared_bytes(text, &program.steps[i].variant), 0, (uint64_t)shared);
     }
-    return program.steps[0].variant.kernel;
+    return program.steps[0].variant.kernel->name;
 }
 
 static void check(const struct family *family, int32_t kind, int64_t cols, int64_t k, st_dtype dtype, int32_t two) {
@@ -72,17 +74,17 @@ static void check(const struct family *family, int32_t kind, int64_t cols, int64
     st_gpu_normalise(&request, &roomy, &choice, NULL);
     if (choice.mk != family->mk) return; /* queues that do not hold so many */
     choice.tile = choice.ctile = 64;
-    const int64_t need = st_gpu_shared_need(&request, &choice);
+    const int64_t need = st_gpu_shared_need(&request, &choice, &roomy);
     if (need == 0) {
         assert_true(family->mk == ST_MK_BITONIC && !two);
         return;
     }
-    const uint32_t kernel = compose(&request, &choice, need);
-    const int is_wide = family->mk == ST_MK_RADIX && two && cols > ST_GPU_MIN_WIDE_COLS;
-    if (kernel != (is_wide ? ST_GPU_KERNEL_WIDE_DIGITS : family->kernel))
+    const char *kernel = compose(&request, &choice, need);
+    const int is_wide = family->mk == ST_MK_RADIX && two && st_gpu_is_long_for_radix(&request);
+    if (strcmp(kernel, is_wide ? "wide_digits" : family->kernel) != 0)
         fail_msg("mk %d mkd %d u2 %d kind %d cols %lld k %lld %s: %s with %lld bytes", family->mk, family->mkd, two, kind, (long long)cols,
-                 (long long)k, st_dtype_name(dtype), st_gpu_kernel_name(kernel), (long long)need);
-    if (family->least) assert_int_not_equal(compose(&request, &choice, need - 1), family->kernel);
+                 (long long)k, st_dtype_name(dtype), kernel, (long long)need);
+    if (family->least) assert_string_not_equal(compose(&request, &choice, need - 1), family->kernel);
 
     const st_device_caps exact = st_caps_with_shared_mem(roomy, need), less = st_caps_with_shared_mem(roomy, need - 1);
     st_choice fitted = choice;
@@ -125,7 +127,7 @@ static void test_the_filter_serves_2048_ranks_with_16_kib(void **state) {
         const st_rank_request request = request_of(ST_MIDK, 65536, k, ST_F64);
         st_choice choice = {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER};
         st_gpu_normalise(&request, &caps, &choice, NULL);
-        assert_int_equal(compose(&request, &choice, 16 << 10) == ST_GPU_KERNEL_FILTER, k == 2048);
+        assert_int_equal(strcmp(compose(&request, &choice, 16 << 10), "filter") == 0, k == 2048);
     }
 }
 
@@ -137,7 +139,7 @@ static void test_a_large_window_is_filtered(void **state) {
     st_choice choice = {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER};
     st_gpu_normalise(&request, &caps, &choice, NULL);
     assert_true(choice.mk == ST_MK_SHARED && choice.mkd == ST_MKD_FILTER);
-    assert_int_equal(compose(&request, &choice, 48 << 10), ST_GPU_KERNEL_FILTER);
+    assert_string_equal(compose(&request, &choice, 48 << 10), "filter");
 }
 
 /* Its memory grows with the workgroup, and not with k. */
@@ -146,8 +148,8 @@ static void test_the_held_row_fits_in_16_kib(void **state) {
     st_rank_request request = request_of(ST_TOPK, 16384, 16000, ST_F32);
     const st_choice choice = {.mk = ST_MK_SHARED, .wg = 1024, .tile = 1024, .ctile = 1024};
     request.order = ST_UNSORTED;
-    assert_int_equal(compose(&request, &choice, 14 << 10), ST_GPU_KERNEL_HELD_ROW);
-    assert_int_equal(compose(&request, &choice, (14 << 10) - 1), ST_GPU_KERNEL_FILTER);
+    assert_string_equal(compose(&request, &choice, 14 << 10), "held_row");
+    assert_string_equal(compose(&request, &choice, (14 << 10) - 1), "filter");
 }
 
 /* Some Vulkan drivers allow 1,536 or 2,048 threads. */
@@ -156,7 +158,7 @@ static void test_larger_workgroups_hold_no_row(void **state) {
     st_rank_request request = request_of(ST_TOPK, 8192, 100, ST_F32);
     const st_choice choice = {.mk = ST_MK_SHARED, .wg = 1536, .tile = 2048, .ctile = 2048};
     request.order = ST_UNSORTED;
-    assert_int_equal(compose(&request, &choice, 48 << 10), ST_GPU_KERNEL_FILTER);
+    assert_string_equal(compose(&request, &choice, 48 << 10), "filter");
 }
 
 int main(void) {

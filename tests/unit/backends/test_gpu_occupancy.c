@@ -7,9 +7,10 @@
 
 #include <cmocka.h>
 
-#include "device/gpu_model.h"
-#include "gpu/gpu_kernels.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/planner.h"
 #include "gpu_ranks.h"
+#include "kernel_names.h"
 
 enum { ELEMENTS = 1 << 24, MIN_WORKGROUPS = 128 };
 
@@ -33,15 +34,9 @@ static int close_context(void **state) {
 
 /* Whether a step reads the input or a large part of it, and not only histograms or the few entries of a merge or a short window. */
 static int passes_over_data(const st_gpu_step *step) {
-    switch (step->variant.kernel) {
-        case ST_GPU_KERNEL_WIDE_NARROW:
-        case ST_GPU_KERNEL_WIDE_COUNT:
-        case ST_GPU_KERNEL_SORT_SCAN: return 0;
-        case ST_GPU_KERNEL_ROOM_SORT:
-        case ST_GPU_KERNEL_SORT_COUNT:
-        case ST_GPU_KERNEL_SORT_SCATTER: return step->numbers.width >= step->numbers.full_cols / 32;
-        default: return step->variant.source == ST_GPU_SOURCE_ROWS && !(step->variant.options & ST_GPU_FILTER_READS_LISTS);
-    }
+    if (st_is_kernel(&step->variant, "wide_narrow wide_count sort_scan")) return 0;
+    if (st_is_kernel(&step->variant, "room_sort sort_count sort_scatter")) return step->numbers.width >= step->numbers.full_cols / 32;
+    return step->variant.source == ST_GPU_SOURCE_ROWS && !(step->variant.options & ST_GPU_FILTER_READS_LISTS);
 }
 
 static void check_workgroups(st_context *context, const st_gpu_case *gpu_case) {
@@ -51,12 +46,12 @@ static void check_workgroups(st_context *context, const st_gpu_case *gpu_case) {
     for (uint32_t i = 0; i < program->count; i++) {
         const st_gpu_step *step = &program->steps[i];
         /* One workgroup of the filter has more loads under way than a unit's share of the bandwidth needs. */
-        uint32_t wanted = step->variant.kernel == ST_GPU_KERNEL_FILTER ? gpu_case->limits->units * 2 / 3 : MIN_WORKGROUPS;
+        uint32_t wanted = st_is_kernel(&step->variant, "filter") ? gpu_case->limits->units * 2 / 3 : MIN_WORKGROUPS;
         /* At most 64 pieces share a sample. If a row keeps thousands of ranks, more pieces would spend longer on sorting their own. */
         if (st_gpu_kept(request) > 1024 && (step->variant.options & ST_GPU_FILTER_WRITES_LISTS) && wanted > 64) wanted = 64;
         if (passes_over_data(step) && step->groups[0] < wanted)
             fail_msg("%lld x %lld, ranks [%lld, %lld): %s has %u workgroups", (long long)request->rows, (long long)request->cols,
-                     (long long)request->lo, (long long)request->hi, st_gpu_kernel_name(step->variant.kernel), step->groups[0]);
+                     (long long)request->lo, (long long)request->hi, step->variant.kernel->name, step->groups[0]);
     }
 }
 
@@ -91,7 +86,7 @@ static void test_a_stack_takes_one_dispatch(void **state) {
         const st_gpu_case median = st_gpu_stack_of(frames, pixels, (frames - 1) / 2, frames / 2 + 1);
         const st_gpu_program *program = st_gpu_case_program(*state, &median);
         assert_int_equal(program->count, 1);
-        assert_int_equal(program->steps[0].variant.kernel, frames <= 32 ? ST_GPU_KERNEL_NETWORK : ST_GPU_KERNEL_BISECTION);
+        assert_string_equal(program->steps[0].variant.kernel->name, frames <= 32 ? "network" : "bisection");
         assert_int_equal(program->steps[0].numbers.rows, pixels);
         check_workgroups(*state, &median);
     }

@@ -10,10 +10,11 @@
 
 #include <cmocka.h>
 
-#include "device/gpu_bisection.h"
-#include "device/gpu_filter_sizes.h"
-#include "gpu/fit.h"
-#include "gpu/gpu_kernels.h"
+#include "gpu/select/fit.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/methods/filter_sizes.h"
+#include "gpu_plan/planner.h"
+#include "kernel_names.h"
 #include "random_elements.h"
 #include "rank/element_number.h"
 #include "rank/request.h"
@@ -47,7 +48,8 @@ static st_gpu_limits random_limits(void) {
                            .groups = 65535,
                            .lanes = chance(3) ? 0 : 4U << between(0, 4),
                            .units = (uint32_t)any_size(133) - 1,
-                           .offset_alignment = chance(2) ? 4 : 256};
+                           .offset_alignment = chance(2) ? 4 : 256,
+                           .backend = chance(3) ? ST_BACKEND_CUDA : 0};
 }
 
 static void pick_request(int has_quantiles, st_rank_request *resolved) {
@@ -72,7 +74,7 @@ static void pick_request(int has_quantiles, st_rank_request *resolved) {
 static void pick_choice(const st_gpu_limits *limits, st_plan *plan) {
     st_choice *choice = &plan->choice;
     plan->caps = st_caps_wgpu(32, 1, 1024);
-    *choice = (st_choice){.mk = (int32_t)between(0, 3), .mkd = (int32_t)between(0, 6), .use_2ce = chance(2), .kl = (int32_t)between(0, 32)};
+    *choice = (st_choice){.mk = (int32_t)between(0, 3), .mkd = (int32_t)between(0, 7), .use_2ce = chance(2), .kl = (int32_t)between(0, 32)};
     if (!st_gpu_legal(plan->request.kind, choice->mk, choice->mkd)) choice->mkd = ST_MKD_AUTO;
     choice->wg = (int32_t)st_random_size(&generator, 1024);
     choice->ch = chance(3) ? (int32_t)any_size(1 << 24) : 0;
@@ -85,7 +87,7 @@ static void pick_choice(const st_gpu_limits *limits, st_plan *plan) {
 static st_gpu_layout random_layout(const st_rank_request *request, int has_quantiles) {
     const int64_t rows = request->rows, cols = request->cols, size = st_dtype_size(request->dtype);
     const int64_t step = chance(4) ? between(2, chance(2) ? 3 : 64) : 1, width = st_request_width(request);
-    const int needs_one_binding = has_quantiles && cols <= ST_GPU_MAX_BISECTED_COLS; /* which callers see to */
+    const int needs_one_binding = has_quantiles && cols <= 128; /* which callers see to */
     const int is_transposed = !needs_one_binding && cols * rows < 1 << 24 && chance(4);
     st_gpu_layout layout = {.input_base = (uint64_t)between(0, 3),
                             .row_stride = is_transposed ? step : cols * step,
@@ -136,11 +138,9 @@ static void check_bound(const st_gpu_slice *slice, uint64_t size, uint64_t place
 
 /* The other kernels work on scratch. The last of them fetches the values from the input, unless that is left to PICK. */
 static int reads_input(const st_gpu_step *step) {
-    const uint32_t kernel = step->variant.kernel, flags = step->numbers.flags;
+    const uint32_t flags = step->numbers.flags;
     if (step == &program.steps[program.count - 1] && (flags & ST_GPU_NUMBERS_VALUES) && !(flags & ST_GPU_NUMBERS_DEFERRED)) return 1;
-    const int sorts_scratch = kernel == ST_GPU_KERNEL_ROOM_SORT || kernel == ST_GPU_KERNEL_SORT_SCAN;
-    return step->variant.source == ST_GPU_SOURCE_ROWS && !sorts_scratch && kernel != ST_GPU_KERNEL_WIDE_NARROW &&
-           kernel != ST_GPU_KERNEL_WIDE_COUNT;
+    return step->variant.source == ST_GPU_SOURCE_ROWS && !st_is_kernel(&step->variant, "room_sort sort_scan wide_narrow wide_count");
 }
 
 static void check_input(const selection *of, const st_gpu_step *step) {
@@ -176,12 +176,12 @@ static void check_range(const st_gpu_step *step) {
     assert_int_equal((uint64_t)numbers->first_piece * numbers->piece_cols, numbers->first_col);
     if (numbers->first_col > 0) {
         assert_true(step > program.steps && step[-1].numbers.first_col < numbers->first_col);
-        if (step->variant.kernel != ST_GPU_KERNEL_PICK) /* which does not use the total */
+        if (!st_is_kernel(&step->variant, "pick")) /* which does not use the total */
             assert_int_equal(numbers->first_piece + numbers->pieces == numbers->all_pieces, end == numbers->full_cols);
     }
     if (end == numbers->full_cols) return;
     assert_true(step + 1 < program.steps + program.count);
-    assert_int_equal(step[1].variant.kernel, step->variant.kernel);
+    assert_ptr_equal(step[1].variant.kernel, step->variant.kernel);
     assert_int_equal(step[1].numbers.first_col, end);
     assert_int_equal(step[1].numbers.first_piece, numbers->first_piece + numbers->pieces);
 }
@@ -189,17 +189,17 @@ static void check_range(const st_gpu_step *step) {
 /* ---- Kernels ---- */
 
 static void check_filter(const selection *of, const st_gpu_variant *variant, const st_gpu_numbers *numbers) {
-    const uint64_t sorted_slots = numbers->extra[0], list_slots = numbers->extra[1], slots = sorted_slots + list_slots;
+    const uint64_t sorted_slots = numbers->own[0], list_slots = numbers->own[1], slots = sorted_slots + list_slots;
     assert_true(numbers->full_cols <= INT32_MAX && numbers->width <= ST_GPU_FILTER_MAX_RANKS);
     assert_true(variant->compact >= 1 && variant->unroll >= 1);
     if (variant->packed) assert_true(of->layout.col_stride == 1 && variant->source == ST_GPU_SOURCE_ROWS);
     if (variant->packed) assert_in_range(variant->unroll * (32 / variant->bits), 1, 32);
     if (variant->options & (ST_GPU_FILTER_WRITES_LISTS | ST_GPU_FILTER_READS_LISTS)) {
         assert_true(variant->options & ST_GPU_FILTER_SAMPLED);
-        assert_int_equal(variant->workgroup % (1U << numbers->extra[5]), 0);
+        assert_int_equal(variant->workgroup % (1U << numbers->own[4]), 0);
     }
     if (variant->options & ST_GPU_FILTER_WRITES_LISTS) {
-        assert_int_equal(numbers->pieces, 1U << numbers->extra[5]);
+        assert_int_equal(numbers->pieces, 1U << numbers->own[4]);
         return;
     }
     assert_true(sorted_slots >= numbers->width);
@@ -232,31 +232,28 @@ static void check_radix(const selection *of, const st_gpu_variant *variant, cons
 
 static void check_kernel(const selection *of, const st_gpu_variant *variant, const st_gpu_numbers *numbers) {
     const uint64_t kept = numbers->kept, capacity = variant->capacity;
-    switch (variant->kernel) {
-        case ST_GPU_KERNEL_FILTER: check_filter(of, variant, numbers); break;
-        case ST_GPU_KERNEL_HELD_ROW: check_held_row(of, variant, numbers); break;
-        case ST_GPU_KERNEL_RADIX:
-        case ST_GPU_KERNEL_WIDE_COLLECT: check_radix(of, variant, numbers); break;
-        case ST_GPU_KERNEL_BITONIC: assert_true(capacity >= numbers->full_cols || capacity > kept); break;
-        case ST_GPU_KERNEL_KWAY: assert_true(capacity >= kept + ST_GPU_RUN_ROOM); break;
-        case ST_GPU_KERNEL_HEAP:
-            assert_int_equal(variant->workgroup % variant->lanes, 0);
-            assert_true(capacity >= variant->workgroup / variant->lanes * kept + (uint64_t)variant->workgroup * variant->unroll);
-            break;
-        case ST_GPU_KERNEL_QUEUE_HEAP:
-        case ST_GPU_KERNEL_QUEUE_BITONIC:
-            assert_true(variant->lanes == of->limits.lanes && (uint64_t)variant->lanes * variant->queue >= kept);
-            assert_int_equal(variant->workgroup % (variant->lanes * variant->parts), 0);
-            break;
-        case ST_GPU_KERNEL_NETWORK:
-            assert_in_range(variant->unroll, numbers->full_cols, ST_GPU_MAX_NETWORK_COLS);
-            if (capacity > 0) assert_false(of->layout.has_list || of->layout.has_lengths); /* staged rows are whole and adjacent */
-            break;
-        case ST_GPU_KERNEL_BISECTION:
-            assert_in_range(variant->unroll, numbers->full_cols, 128);
-            assert_true(variant->bits <= 32 && (numbers->width == 1 || !(numbers->flags & ST_GPU_NUMBERS_UNSORTED)));
-            break;
-        default: break;
+    if (st_is_kernel(variant, "filter")) check_filter(of, variant, numbers);
+    if (st_is_kernel(variant, "held_row")) check_held_row(of, variant, numbers);
+    if (st_is_kernel(variant, "radix vector_radix wide_collect")) check_radix(of, variant, numbers);
+    if (st_is_kernel(variant, "vector_radix vector_digits")) assert_int_equal(numbers->col_stride, 1);
+    if (st_is_kernel(variant, "bitonic")) assert_true(capacity >= numbers->full_cols || capacity > kept);
+    if (st_is_kernel(variant, "kway")) assert_true(capacity >= kept + 32);
+    if (st_is_kernel(variant, "heap")) {
+        assert_int_equal(variant->workgroup % variant->lanes, 0);
+        assert_true(capacity >= variant->workgroup / variant->lanes * kept + (uint64_t)variant->workgroup * variant->unroll);
+    }
+    if (st_is_kernel(variant, "queue_heap queue_bitonic warp_row")) {
+        assert_true(variant->lanes == of->limits.lanes && (uint64_t)variant->lanes * variant->queue >= kept);
+        assert_int_equal(variant->workgroup % (variant->lanes * variant->parts), 0);
+    }
+    if (st_is_kernel(variant, "warp_row")) assert_true(variant->unroll * variant->lanes >= numbers->full_cols);
+    if (st_is_kernel(variant, "network")) {
+        assert_in_range(variant->unroll, numbers->full_cols, ST_GPU_MAX_NETWORK_COLS);
+        if (capacity > 0) assert_false(of->layout.has_list || of->layout.has_lengths); /* staged rows are whole and adjacent */
+    }
+    if (st_is_kernel(variant, "bisection")) {
+        assert_in_range(variant->unroll, numbers->full_cols, 128);
+        assert_true(variant->bits <= 32 && (numbers->width == 1 || !(numbers->flags & ST_GPU_NUMBERS_UNSORTED)));
     }
 }
 
@@ -284,7 +281,8 @@ static st_status compose(const selection *of) {
 
 static void test_random_selections(void **state) {
     (void)state;
-    uint32_t kernels = 0;
+    const st_gpu_kernel *kernels[64] = {};
+    int count = 0;
     st_random_seed(&generator, 1);
     for (int i = 0; i < 40000; i++) {
         selection next;
@@ -297,16 +295,18 @@ static void test_random_selections(void **state) {
         if (status == ST_E_CAPACITY) continue;
         assert_int_equal(status, ST_OK);
         const int scans = next.plan.request.nan_rule == ST_NAN_ERROR && st_is_float(next.plan.request.dtype);
-        assert_int_equal(program.steps[0].variant.kernel == ST_GPU_KERNEL_NAN_ROW, scans);
+        assert_int_equal(st_is_kernel(&program.steps[0].variant, "nan_row"), scans);
         const uint32_t last_sink = program.steps[program.count - 1].variant.sink;
         assert_true(last_sink == ST_GPU_SINK_OUTPUTS || last_sink == ST_GPU_SINK_INDEXED);
         for (const st_gpu_step *step = program.steps; step < program.steps + program.count; step++) {
             check_step(&next, step);
-            kernels |= 1U << step->variant.kernel;
+            int at = 0;
+            while (at < count && kernels[at] != step->variant.kernel) at++;
+            kernels[at] = step->variant.kernel;
+            count += at == count;
         }
     }
-    for (uint32_t kernel = ST_GPU_KERNEL_FILTER; kernel <= ST_GPU_KERNEL_NAN_COLUMN; kernel++)
-        if (kernel != ST_GPU_KERNEL_WIDE_WINDOWS && !(kernels >> kernel & 1)) fail_msg("no program has %s", st_gpu_kernel_name(kernel));
+    assert_int_equal(count, 25); /* all that selections have, except wide_windows */
 }
 
 static void test_empty_selections_have_no_dispatch(void **state) {

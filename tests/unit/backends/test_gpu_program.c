@@ -13,16 +13,16 @@
 
 #include <cmocka.h>
 
-#include "gpu/band_program.h"
-#include "gpu/translate.h"
-#include "gpu/merge_program.h"
-#include "gpu/view_program.h"
-#include "gpu/gpu_kernels.h"
-#include "gpu/gpu_program.h"
+#include "kernel_names.h"
+#include "gpu/band/band_program.h"
+#include "gpu/text/translate.h"
+#include "gpu/select/merge_program.h"
+#include "gpu/view/view_program.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/program.h"
 #include "device/caps.h"
 #include "device/choice_fields.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
 #include "device/normalise.h"
 #include "plan/effects.h"
 #include "rank/request.h"
@@ -45,13 +45,13 @@ static const st_twin_field fields[] = {
 
 static void test_numbers_are_their_twin(void **state) {
     (void)state;
-    st_assert_twins(st_wgsl_numbers, fields, sizeof fields / sizeof fields[0], sizeof(st_gpu_numbers));
+    st_assert_twins(st_gpu_file_text("numbers.wgsl"), fields, sizeof fields / sizeof fields[0], sizeof(st_gpu_numbers));
 }
 
 static void expect_constant(const char *name, unsigned value) {
     char text[64];
     snprintf(text, sizeof text, "const %s = %uu;", name, value);
-    if (strstr(st_wgsl_numbers, text) == NULL) fail_msg("numbers.wgsl has no \"%s\"", text);
+    if (strstr(st_gpu_file_text("numbers.wgsl"), text) == NULL) fail_msg("numbers.wgsl has no \"%s\"", text);
 }
 
 static void test_constants_are_their_twins(void **state) {
@@ -80,7 +80,7 @@ static void test_constants_are_their_twins(void **state) {
     for (int i = 0; i < ST_GPU_BINDINGS; i++) {
         char text[96];
         snprintf(text, sizeof text, "@group(0) @binding(%d) %s", i, bindings[i]);
-        if (strstr(st_wgsl_numbers, text) == NULL) fail_msg("numbers.wgsl has no \"%s\"", text);
+        if (strstr(st_gpu_file_text("numbers.wgsl"), text) == NULL) fail_msg("numbers.wgsl has no \"%s\"", text);
     }
 }
 
@@ -93,8 +93,8 @@ static uint64_t random_below(uint64_t bound) {
     return (random_state >> 24) % bound;
 }
 
-static const st_gpu_limits floor_limits = {128u << 20, 256, 16 << 10, 65535, 0, 0, 256};
-static const st_gpu_limits large_limits = {(uint64_t)2 << 30, 1024, 48 << 10, 65535, 32, 132, 16};
+static const st_gpu_limits floor_limits = {128u << 20, 256, 16 << 10, 65535, 0, 0, 256, 0, 0};
+static const st_gpu_limits large_limits = {(uint64_t)2 << 30, 1024, 48 << 10, 65535, 32, 132, 16, 0, 0};
 
 static st_gpu_limits random_limits(void) {
     st_gpu_limits limits = random_below(2) ? floor_limits : large_limits;
@@ -187,7 +187,7 @@ static void check_program(const st_gpu_limits *limits, const st_gpu_layout *layo
         if (checked++ % 16 == 0 && st_gpu_translate(text, translated, sizeof translated, &length) != ST_OK) fail_msg("%s", st_last_message());
         const uint32_t shared = st_declared_bytes(text, &step->variant);
         if (shared > limits->shared_bytes)
-            fail_msg("%s: %u bytes of workgroup storage, of %u", st_gpu_kernel_name(step->variant.kernel), shared, limits->shared_bytes);
+            fail_msg("%s: %u bytes of workgroup storage, of %u", step->variant.kernel->name, shared, limits->shared_bytes);
     }
 }
 
@@ -222,7 +222,7 @@ static void test_limits_hold(void **state) {
             assert_int_equal(status, ST_OK);
             check_program(&limits, &layout);
             composed++;
-            ranged += program.steps[program.count - 1].variant.kernel == ST_GPU_KERNEL_PICK;
+            ranged += st_is_kernel(&program.steps[program.count - 1].variant, "pick");
         }
     }
     assert_true(composed > 1500 && ranged > 20 && refused < 1000);
@@ -249,7 +249,7 @@ static void test_topk_takes_two_dispatches(void **state) {
                             st_gpu_layout layout;
                             assert_int_equal(compose_some(&resolved, &choice, limits, &layout), ST_OK);
                             /* Radix select by many workgroups takes two for each digit. */
-                            const int is_wide = choice.mk == ST_MK_RADIX && program.steps[0].variant.kernel == ST_GPU_KERNEL_WIDE_DIGITS;
+                            const int is_wide = choice.mk == ST_MK_RADIX && st_is_kernel(&program.steps[0].variant, "wide_digits");
                             if (program.count > (is_wide ? 2 * st_dtype_size(dtype) + 3 : 2))
                                 fail_msg("mk %d mkd %d u2 %d %s cols %lld k %lld: %u dispatches", choice.mk, choice.mkd, choice.use_2ce,
                                          st_dtype_name(dtype), (long long)widths[i], (long long)k, program.count);
@@ -428,14 +428,14 @@ static void test_medians_and_sorts_fill_the_multiprocessors(void **state) {
                 const st_gpu_layout layout = packed(&resolved, (uint64_t)rows);
                 assert_int_equal(st_gpu_compose(&resolved, &choice, &limits, &layout, &program), ST_OK);
                 /* One block of the filter has enough loads under way for a multiprocessor's share of the bandwidth. */
-                const int32_t wanted = st_gpu_uses_filter(&choice) ? units * 3 / 4 : MIN_BLOCKS;
+                const int32_t wanted = choice.mk == ST_MK_SHARED ? units * 3 / 4 : MIN_BLOCKS;
                 if (program.steps[0].groups[0] < (uint32_t)wanted) fail_msg("%d units, %d rows: too few blocks", units, (int)rows);
             }
 }
 
 static void test_text_that_does_not_fit(void **state) {
     (void)state;
-    const st_gpu_variant variant = {.kernel = ST_GPU_KERNEL_FILTER, .bits = 32, .workgroup = 64, .capacity = 256, .unroll = 4};
+    const st_gpu_variant variant = {.kernel = &st_gpu_filter_kernel, .bits = 32, .workgroup = 64, .capacity = 256, .unroll = 4};
     size_t needed, again;
     assert_int_equal(st_gpu_source(&variant, NULL, 0, &needed), ST_E_CAPACITY);
     assert_int_equal(st_gpu_source(&variant, text, needed, &again), ST_E_CAPACITY);
@@ -445,14 +445,14 @@ static void test_text_that_does_not_fit(void **state) {
 }
 
 /* Kinds of variants whose texts were looked at. */
-static uint32_t seen[256][5];
+static uintptr_t seen[256][5];
 static int kinds;
 
 /* Texts of the program's variants that are the first of their kind. */
 static void validate_program(void) {
     for (uint32_t s = 0; s < program.count; s++) {
         const st_gpu_variant *variant = &program.steps[s].variant;
-        const uint32_t kind[5] = {variant->kernel, variant->bits == 64, variant->source, variant->sink, variant->windowed};
+        const uintptr_t kind[5] = {(uintptr_t)variant->kernel, variant->bits == 64, variant->source, variant->sink, variant->windowed};
         int known = 0;
         for (int j = 0; j < kinds; j++) known |= memcmp(seen[j], kind, sizeof kind) == 0;
         if (known || kinds == 256) continue;
@@ -539,13 +539,12 @@ static void test_texts_are_valid(void **state) {
     validate_bisection();
     validate_others();
     uint32_t kernels = 0;
-    for (uint32_t kernel = 1; kernel < ST_GPU_KERNEL_TRANSFORM; kernel++)
-        for (int j = 0; j < kinds; j++)
-            if (seen[j][0] == kernel) {
-                kernels++;
-                break;
-            }
-    assert_int_equal(kernels, ST_GPU_KERNEL_TRANSFORM - 1); /* test_transform_program.c has the others */
+    for (int i = 0; i < kinds; i++) {
+        int first = 0;
+        while (seen[first][0] != seen[i][0]) first++;
+        kernels += first == i;
+    }
+    assert_int_equal(kernels, 30); /* test_transform_program.c has the others */
 }
 
 int main(void) {

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "gpu/gpu_rows.h"
+#include "gpu/select/gpu_rows.h"
 
 enum { ROWS = 7, COLS = 11, BLOCK = 4096 };
 

@@ -12,12 +12,12 @@
 #include <cmocka.h>
 
 #include "base/philox.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_rules.h"
-#include "gpu/fit.h"
-#include "gpu/gpu_kernels.h"
-#include "gpu/probe_shapes.h"
-#include "gpu/program_probe.h"
+#include "gpu/check/probe_shapes.h"
+#include "gpu/check/program_probe.h"
+#include "gpu/select/fit.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/planner.h"
+#include "kernel_names.h"
 #include "rank/request.h"
 
 static st_gpu_program real, probe;
@@ -95,11 +95,10 @@ static int assert_covered(const st_probed_selection *selection) {
     for (uint32_t i = 0; i < real.count; i++) {
         const st_gpu_variant *v = &real.steps[i].variant;
         const st_choice *choice = &selection->plan.choice;
-        if (is_covered[i] || v->kernel == ST_GPU_KERNEL_NAN_ROW || v->kernel == ST_GPU_KERNEL_NAN_COLUMN || v->kernel == ST_GPU_KERNEL_PICK)
-            continue;
-        fail_msg("no probe runs %s (source %u, sink %u) for %lld x %lld, width %lld, kept %lld, mk %d, mkd %d, use_2ce %d",
-                 st_gpu_kernel_name(v->kernel), v->source, v->sink, (long long)request->rows, (long long)request->cols,
-                 (long long)st_request_width(request), (long long)st_gpu_kept(request), choice->mk, choice->mkd, choice->use_2ce);
+        if (is_covered[i] || st_is_kernel(v, "nan_row nan_column pick")) continue;
+        fail_msg("no probe runs %s (source %u, sink %u) for %lld x %lld, width %lld, kept %lld, mk %d, mkd %d, use_2ce %d", v->kernel->name,
+                 v->source, v->sink, (long long)request->rows, (long long)request->cols, (long long)st_request_width(request),
+                 (long long)st_gpu_kept(request), choice->mk, choice->mkd, choice->use_2ce);
     }
     return probes;
 }
@@ -130,16 +129,19 @@ static void assert_same_kernels(const st_probed_selection *selection) {
 static void test_probes_run_the_kernels_of_random_plans(void **state) {
     enum { PLANS = 3000, MAX_CHOICES = 512 };
     static st_choice choices[MAX_CHOICES];
-    static const st_gpu_limits devices[] = {
-        {1 << 27, 256, 16384, 65535, 0, 0, 256}, {1 << 27, 1024, 32768, 65535, 8, 2, 16}, {1u << 31, 1024, 65536, 65535, 32, 80, 256}};
+    static const st_gpu_limits devices[] = {{1 << 27, 256, 16384, 65535, 0, 0, 256, 0, 0},
+                                            {1 << 27, 1024, 32768, 65535, 8, 2, 16, 0, 0},
+                                            {1u << 31, 1024, 65536, 65535, 32, 80, 256, 0, 0},
+                                            {1ULL << 40, 1024, 49152, 65535, 32, 132, 256, ST_BACKEND_CUDA, 90}};
     int probes = 0;
     (void)state;
     for (int i = 0; i < PLANS; i++) {
-        const st_gpu_opened opened = {.limits = devices[below(3)]};
+        const st_gpu_opened opened = {.limits = devices[below(4)]};
         const st_rank_request request = random_request();
         st_probed_selection selection = {.opened = &opened, .avoided = below(4) == 0 ? (uint32_t)below(4) : 0};
         st_plan *plan = &selection.plan;
-        plan->caps = (st_device_caps){.backend = ST_BACKEND_WGPU, .lanes = 32, .subgroup = opened.limits.lanes > 0};
+        plan->caps = (st_device_caps){
+            .backend = opened.limits.backend != 0 ? ST_BACKEND_CUDA : ST_BACKEND_WGPU, .lanes = 32, .subgroup = opened.limits.lanes > 0};
         plan->caps.max_workgroup = (int32_t)opened.limits.invocations;
         plan->caps.shared_mem = opened.limits.shared_bytes;
         assert_int_equal(st_request_check(&request, 1, &plan->request), ST_OK);

@@ -16,21 +16,20 @@
 
 #include "device/caps.h"
 #include "device/choice_fields.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_model.h"
-#include "device/gpu_rules.h"
 #include "failing_host.h"
-#include "gpu/fft_program.h"
-#include "gpu/gpu_kernels.h"
-#include "gpu/translate.h"
+#include "gpu/fft/fft_program.h"
+#include "gpu/text/translate.h"
+#include "gpu_plan/kernel.h"
+#include "gpu_plan/planner.h"
+#include "kernel_names.h"
 #include "plan/effects.h"
 #include "random_elements.h"
 #include "spectral/fft_request.h"
 #include "wgsl_texts.h"
 #include "workgroup_memory.h"
 
-static const st_gpu_limits floor_limits = {128u << 20, 256, 16 << 10, 65535, 0, 0, 256};
-static const st_gpu_limits large_limits = {(uint64_t)2 << 30, 1024, 48 << 10, 65535, 32, 132, 16};
+static const st_gpu_limits floor_limits = {128u << 20, 256, 16 << 10, 65535, 0, 0, 256, 0, 0};
+static const st_gpu_limits large_limits = {(uint64_t)2 << 30, 1024, 48 << 10, 65535, 32, 132, 16, 0, 0};
 
 static st_gpu_program program;
 static char text[1 << 17], translated[1 << 17];
@@ -64,14 +63,14 @@ static void test_numbers_are_their_twin(void **state) {
                                            NUMBER(to_count),
                                            NUMBER(to_factors),
                                            {"extra", "array<vec4<u32>, 8>", offsetof(st_gpu_transform_numbers, extra)}};
-    st_assert_twins(st_wgsl_transform_numbers, fields, sizeof fields / sizeof fields[0], sizeof(st_gpu_transform_numbers));
+    st_assert_twins(st_gpu_file_text("transform_numbers.wgsl"), fields, sizeof fields / sizeof fields[0], sizeof(st_gpu_transform_numbers));
     assert_true(sizeof(st_gpu_transform_numbers) <= sizeof(st_gpu_numbers)); /* which is what uniforms have room for */
 }
 
 static void expect_constant(const char *name, unsigned value) {
     char line[64];
     snprintf(line, sizeof line, "const %s = %uu;", name, value);
-    if (strstr(st_wgsl_transform_numbers, line) == NULL) fail_msg("transform_numbers.wgsl has no \"%s\"", line);
+    if (strstr(st_gpu_file_text("transform_numbers.wgsl"), line) == NULL) fail_msg("transform_numbers.wgsl has no \"%s\"", line);
 }
 
 static void test_constants_are_their_twins(void **state) {
@@ -161,12 +160,12 @@ static void test_usual_dispatches(void **state) {
 }
 
 /* Kinds of variants whose texts were looked at. */
-static uint32_t seen[64][4];
+static uintptr_t seen[64][4];
 static int kinds;
 
 static void check_text(const st_gpu_variant *variant, const st_gpu_limits *limits, int validated) {
-    const uint32_t kind[4] = {variant->kernel, (variant->source * 3 + variant->sink) * 2 + variant->packed, variant->unroll,
-                              variant->radix};
+    const uintptr_t kind[4] = {(uintptr_t)variant->kernel, (variant->source * 3 + variant->sink) * 2 + variant->packed, variant->unroll,
+                               variant->radix};
     size_t length;
     for (int i = 0; i < kinds; i++)
         if (memcmp(seen[i], kind, sizeof kind) == 0) return;

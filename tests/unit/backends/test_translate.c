@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "gpu/translate.h"
+#include "gpu/text/translate.h"
 
 static char text[1 << 16];
 
@@ -22,7 +22,7 @@ static const char *translated(const char *wgsl) {
     size_t length;
     if (st_gpu_translate(wgsl, text, sizeof text, &length) != ST_OK) fail_msg("%s", st_last_message());
     assert_int_equal(length, strlen(text));
-    return text + strlen(st_simt_wgsl);
+    return text + strlen(st_gpu_file_text("wgsl.h"));
 }
 
 static void expect_text(const char *wgsl, const char *expected) {
@@ -85,7 +85,7 @@ static void test_complaints_have_lines(void **state) {
 static void test_text_that_does_not_fit(void **state) {
     (void)state;
     static const char wgsl[] = "const A = 1u;";
-    const size_t needed = strlen(translated(wgsl)) + strlen(st_simt_wgsl);
+    const size_t needed = strlen(translated(wgsl)) + strlen(st_gpu_file_text("wgsl.h"));
     size_t length = 0;
     char *const exact = malloc(needed + 1);
     assert_int_equal(st_gpu_translate(wgsl, exact, needed, &length), ST_E_CAPACITY);

@@ -10,13 +10,12 @@
 
 #include <cmocka.h>
 
+#include "gpu_plan/methods/methods.h"
 #include "base/memory.h"
 #include "cpu/cpu_backend.h"
 #include "device/caps.h"
 #include "device/choice_fields.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_model.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
 #include "device/registry.h"
 #include "random_elements.h"
 #include "rank/request.h"
@@ -251,9 +250,9 @@ static void assert_fits(const st_rank_request *request, const st_device_caps *ca
     assert_true(choice->ch == 0 || choice->ch < request->cols);
     if (caps->lanes <= caps->max_workgroup) assert_int_equal(choice->wg % caps->lanes, 0);
     if (choice->mk == ST_MK_BITONIC && !choice->use_2ce)
-        assert_int_equal(st_gpu_shared_need(request, choice), 0);
+        assert_int_equal(st_gpu_shared_need(request, choice, caps), 0);
     else
-        assert_true(st_gpu_shared_need(request, choice) <= st_caps_shared_budget(caps));
+        assert_true(st_gpu_shared_need(request, choice, caps) <= st_caps_shared_budget(caps));
     if (choice->mk == ST_MK_WARP) {
         assert_true(caps->subgroup);
         assert_true((int64_t)choice->kl * caps->lanes >= st_gpu_kept(request));

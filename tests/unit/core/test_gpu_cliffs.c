@@ -12,10 +12,9 @@
 #include <cmocka.h>
 
 #include "device/caps.h"
-#include "device/gpu_bisection.h"
-#include "device/gpu_defaults.h"
-#include "device/gpu_model.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
+#include "gpu_plan/substitutes.h"
+#include "kernel_names.h"
 #include "random_elements.h"
 
 enum { ROWS, COLS, K, AXES };
@@ -50,7 +49,7 @@ static int has_regret(point *at, const st_device_caps *caps) {
     at->has_filter = 0;
     for (int32_t i = 0; i < count; i++) {
         const double ns = st_gpu_estimate(&at->request, &candidates[i], caps);
-        at->has_filter |= st_gpu_uses_filter(&candidates[i]);
+        at->has_filter |= candidates[i].mkd == ST_MKD_FILTER;
         if (ns < best_ns) best = i;
         best_ns = fmin(best_ns, ns);
     }
@@ -70,8 +69,10 @@ static int is_known_step(const point *before, const point *after, const st_devic
      * One thread serves up to 8 sorted ranks of up to 128 columns, with keys of up to 32 bits, and any request of up to 32 columns. Beyond
      * that, a row takes a subgroup or a workgroup.
      */
-    const int fits_a_thread = after->request.cols <= ST_GPU_MAX_NETWORK_COLS || st_gpu_can_bisect(&after->request);
-    return st_gpu_has_thread_per_row(&before->request, &before->choice) && !fits_a_thread;
+    const int fits_a_thread = st_gpu_tensors_keep_strides(&after->request);
+    return (st_runs_method(&before->request, &before->choice, "network") ||
+            st_runs_method(&before->request, &before->choice, "bisection")) &&
+           !fits_a_thread;
 }
 
 /* Walks one axis from 1 on. Returns the number of problems. */
@@ -163,8 +164,8 @@ static void test_a_software_driver_gives_a_short_row_one_thread(void **state) {
     lavapipe.bandwidth = 0.5e9;
     for (int64_t cols = 2; cols <= ST_GPU_MAX_NETWORK_COLS; cols++)
         for (int64_t k = 1; k <= cols; k++) assert_int_equal(default_of(24000, cols, k, lavapipe).mk, ST_MK_BITONIC);
-    for (int64_t cols = ST_GPU_MAX_NETWORK_COLS + 1; cols <= ST_GPU_MAX_BISECTED_COLS; cols++)
-        for (int64_t k = 1; k <= ST_GPU_MAX_BISECTED_RANKS; k++) assert_int_equal(default_of(24000, cols, k, lavapipe).mk, ST_MK_BITONIC);
+    for (int64_t cols = ST_GPU_MAX_NETWORK_COLS + 1; cols <= 128; cols++)
+        for (int64_t k = 1; k <= 8; k++) assert_int_equal(default_of(24000, cols, k, lavapipe).mk, ST_MK_BITONIC);
     assert_int_equal(default_of(24000, 256, 4, lavapipe).mk, ST_MK_WARP);
 }
 
@@ -178,7 +179,7 @@ static void test_a_huge_stack_s_quantiles_take_the_filter(void **state) {
         plan.request.row_stride = 1;
         plan.request.col_stride = pixels;
         st_gpu_fallback(&plan.request, &plan.caps, &plan.choice);
-        assert_true(st_gpu_uses_bisection(&plan.request, &plan.choice));
+        assert_true(st_runs_method(&plan.request, &plan.choice, "bisection"));
         st_gpu_plan_counting(&plan);
         assert_int_equal(plan.choice.mk, is_huge ? ST_MK_SHARED : ST_MK_BITONIC);
     }

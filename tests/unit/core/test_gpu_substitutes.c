@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "device/gpu_defaults.h"
-#include "device/gpu_substitutes.h"
+#include "gpu_plan/planner.h"
+#include "gpu_plan/substitutes.h"
 
 enum { LANES = 8, MAX_WORKGROUP = 1024 };
 
@@ -43,7 +43,7 @@ static void test_defaults_have_the_families_of_hardware(void **state) {
     for (int64_t cols = 64; cols <= 1 << 22; cols *= 4)
         for (int64_t k = 1; k <= cols; k *= 2) {
             const st_choice choice = default_plan(ST_TOPK, 8, cols, k).choice;
-            assert_false(st_gpu_uses_heap_or_kway(&choice) || choice.mkd == ST_MKD_WARP_BITONIC);
+            assert_false(choice.mkd == ST_MKD_HEAP || choice.mkd == ST_MKD_KWAY || choice.mkd == ST_MKD_WARP_BITONIC);
         }
 }
 
@@ -64,7 +64,7 @@ static void test_a_retry_replaces_a_merge_even_of_a_short_row(void **state) {
     plan.choice.mk = ST_MK_SHARED;
     plan.choice.mkd = ST_MKD_KWAY;
     const st_choice retry = choice_of_retry(plan);
-    assert_false(st_gpu_uses_heap_or_kway(&retry));
+    assert_false(retry.mkd == ST_MKD_HEAP || retry.mkd == ST_MKD_KWAY);
     assert_int_equal(retry.wg, MAX_WORKGROUP);
 }
 

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "device/registry.h"
+#include "gpu_plan/planner.h"
 #include "spiraltorch/spiraltorch.h"
 
 static void count_close(void *self) { ++*(int32_t *)self; }

@@ -12,9 +12,7 @@
 
 #include <cmocka.h>
 
-#include "device/gpu_defaults.h"
-#include "device/gpu_model.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
 #include "engine/context_state.h"
 #include "spiraltorch/spiraltorch.h"
 

@@ -12,9 +12,9 @@
 
 #include "decision.h"
 #include "device/choice_fields.h"
-#include "device/gpu_model.h"
-#include "device/gpu_substitutes.h"
 #include "engine/planning.h"
+#include "gpu_plan/planner.h"
+#include "gpu_plan/substitutes.h"
 #include "spiraltorch/spiraltorch.h"
 
 static st_test_warnings warnings;

@@ -14,7 +14,7 @@
 
 #include "base/memory.h"
 #include "device/choice_fields.h"
-#include "device/gpu_rules.h"
+#include "gpu_plan/planner.h"
 #include "engine/context_state.h"
 #include "failing_host.h"
 #include "rank/request.h"

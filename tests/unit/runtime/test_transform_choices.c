@@ -10,8 +10,8 @@
 
 #include <cmocka.h>
 
-#include "device/gpu_fft_model.h"
 #include "engine/fft_choices.h"
+#include "gpu_plan/gpu_fft_model.h"
 #include "spectral/fft_nd.h"
 #include "spiraltorch/spiraltorch.h"
 

@@ -153,12 +153,12 @@ PyObject *st_py_plan(PyObject *module, PyObject *arguments, PyObject *words) {
 
 static PyObject *device_dict(const st_device_info *info) {
     const st_device_caps *caps = &info->caps;
-    return Py_BuildValue("{s:s,s:s,s:N,s:N,s:N,s:N,s:N,s:{s:i,s:N,s:i,s:i,s:L,s:L,s:L,s:d}}", "id", info->id, "backend", info->backend,
+    return Py_BuildValue("{s:s,s:s,s:N,s:N,s:N,s:N,s:N,s:{s:i,s:N,s:i,s:i,s:L,s:L,s:L,s:d,s:L}}", "id", info->id, "backend", info->backend,
                          "name", st_py_text(info->name), "driver", st_py_text(info->driver), "available", PyBool_FromLong(info->available), "software",
                          PyBool_FromLong(info->software), "reason", st_py_text(info->reason), "caps", "lanes", caps->lanes, "subgroup",
                          PyBool_FromLong(caps->subgroup), "max_workgroup", caps->max_workgroup, "compute_units", caps->compute_units,
                          "shared_mem", (long long)caps->shared_mem, "l2_cache", (long long)caps->l2_cache, "l3_cache",
-                         (long long)caps->l3_cache, "bandwidth", caps->bandwidth);
+                         (long long)caps->l3_cache, "bandwidth", caps->bandwidth, "architecture", (long long)caps->architecture);
 }
 
 PyObject *st_py_cpu_name(PyObject *module, PyObject *unused) {

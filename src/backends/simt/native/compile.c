@@ -9,10 +9,8 @@
 #include "base/clock.h"
 #include "base/fail.h"
 #include "base/memory.h"
-#include "gpu/device_memory.h"
-#include "gpu/gpu_kernels.h"
-#include "gpu/kernel_dump.h"
-#include "gpu/translate.h"
+#include "gpu/device/device_memory.h"
+#include "gpu/text/kernel_dump.h"
 #include "simt/interop.h"
 #include "simt/kernel_cache.h"
 #include "simt/kernel_source.h"
@@ -42,12 +40,10 @@ static void name_entry(const char *name, const char *suffix, char entry[ENTRY_BY
         if (strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789", *c) == NULL) *c = '_';
 }
 
-/* Writes the C++ of a variant or, if that is NULL, of `wgsl`. A part that does not fit hides the length of the later ones, so it retries.
- */
-static st_status write_text(const st_simt_device *device, const char *entry, const st_gpu_variant *variant, const char *wgsl,
-                            struct block *text) {
+/* Writes the C++ of a kernel, and tries again if the first buffer is too small. */
+static st_status write_text(const st_simt_device *device, const char *entry, const st_gpu_text *wgsl, struct block *text) {
     static const char format[] = "#define st_main %s\n%s";
-    const char *const first = device->library->is_hip ? st_simt_hip : "";
+    const char *const first = device->library->is_hip ? st_gpu_file_text("hip.h") : "";
     const size_t ahead = (size_t)snprintf(NULL, 0, format, entry, first);
 
     enum { FIRST_CAPACITY = 1 << 16 }; /* bytes */
@@ -60,9 +56,9 @@ static st_status write_text(const st_simt_device *device, const char *entry, con
         if (status != ST_OK) break;
 
         snprintf(text->bytes, ahead + 1, format, entry, first);
-        status = variant != NULL ? st_simt_source(variant, text->bytes + ahead, size, &length)
-                                 : st_gpu_translate(wgsl, text->bytes + ahead, size, &length);
-        if (status == ST_E_CAPACITY && length < size) length = size;
+        const st_gpu_text source = st_simt_source(wgsl, text->bytes + ahead, size);
+        status = source.status;
+        length = source.length;
     }
     return status;
 }
@@ -170,16 +166,20 @@ static st_status compile(const st_simt_device *device, const char *name, const s
     return status;
 }
 
-static int load(const st_simt_device *device, const char *entry, const struct block *code, void **module, void **function) {
+static int load(const st_simt_device *device, const char *entry, const struct block *code, st_gpu_compiled *kernel) {
     const st_cuda_table *call = &device->library->cuda;
+    void **module = &kernel->handles[ST_SIMT_MODULE], **function = &kernel->handles[ST_SIMT_FUNCTION];
     st_simt_visit visit;
     int error = st_simt_enter(device, &visit);
     if (error != ST_CUDA_SUCCESS) return error;
 
     error = call->module_load(module, code->bytes);
-    if (error == ST_CUDA_SUCCESS && (error = call->module_function(function, *module, entry)) != ST_CUDA_SUCCESS) {
-        call->module_unload(*module);
-        *module = NULL;
+    if (error == ST_CUDA_SUCCESS) {
+        error = call->module_function(function, *module, entry);
+        /* CUDA gives a block more than 48 KiB only on request. */
+        if (error == ST_CUDA_SUCCESS && kernel->variant.shared_bytes > 0 && !device->library->is_hip)
+            error = call->function_set(*function, ST_CUDA_FUNCTION_DYNAMIC_SHARED, (int)kernel->variant.shared_bytes);
+        if (error != ST_CUDA_SUCCESS) call->module_unload(*module);
     }
 
     st_simt_leave(device, &visit);
@@ -194,20 +194,20 @@ static int is_image_error(int error) {
     return error == ST_CUDA_INVALID_IMAGE || error == ST_CUDA_NO_BINARY || error == INVALID_PTX || error == UNSUPPORTED_PTX_VERSION;
 }
 
-static st_status build(st_simt_device *device, const char *name, const st_gpu_variant *variant, const char *wgsl, void **module,
-                       void **function) {
+st_status st_simt_compile(void *argument, const st_gpu_text *wgsl, st_gpu_compiled *kernel) {
+    st_simt_device *device = argument;
+    const char *name = wgsl->name;
     struct block text = {0};
     struct block code = {0};
     struct target target;
     char key[ST_KERNEL_KEY_BYTES], entry[ENTRY_BYTES];
     int error = ST_CUDA_NOT_READY; /* until a load has been attempted */
     const int64_t start = st_clock_ns();
-    *module = *function = NULL;
 
-    name_entry(name, variant != NULL ? st_gpu_pass_suffix(variant) : "", entry);
+    name_entry(name, wgsl->suffix, entry);
     st_status status = choose_target(device, &target);
-    if (status == ST_OK) status = write_text(device, entry, variant, wgsl, &text);
-    if (status == ST_OK && variant != NULL) status = st_dump_text(st_dumped_variant(variant), "cu", text.bytes);
+    if (status == ST_OK) status = write_text(device, entry, wgsl, &text);
+    if (status == ST_OK) status = st_dump_text(kernel, "cu", text.bytes);
 
     /* Try the disk cache. */
     if (status == ST_OK) {
@@ -215,7 +215,7 @@ static st_status build(st_simt_device *device, const char *name, const st_gpu_va
         write_compiler_key(device, &target, made_by);
         st_kernel_key(text.bytes, made_by, key);
         if (st_kernel_cache_find(&device->host, device->library->cache, key, &code.bytes, &code.size)) {
-            error = load(device, entry, &code, module, function);
+            error = load(device, entry, &code, kernel);
             if (error != ST_CUDA_SUCCESS) release(device, &code);
         }
     }
@@ -223,7 +223,7 @@ static st_status build(st_simt_device *device, const char *name, const st_gpu_va
     /* Compile if the cache has no code, or if the driver rejected the cached code. */
     if (status == ST_OK && (error == ST_CUDA_NOT_READY || is_image_error(error))) {
         status = compile(device, name, &text, &target, &code);
-        if (status == ST_OK && (error = load(device, entry, &code, module, function)) == ST_CUDA_SUCCESS)
+        if (status == ST_OK && (error = load(device, entry, &code, kernel)) == ST_CUDA_SUCCESS)
             st_kernel_cache_keep(&device->host, device->library->cache, key, code.bytes, code.size);
     }
 
@@ -264,12 +264,4 @@ st_status st_simt_describe_compiler(const st_backend *backend, char text[ST_GPU_
     const st_simt_compiler *compiler = device->compiler;
     snprintf(text, ST_GPU_COMPILER_BYTES, "%s %d.%d for %s", compiler->name, compiler->major, compiler->minor, architecture);
     return ST_OK;
-}
-
-st_status st_simt_compile(st_simt_device *device, const st_gpu_variant *variant, void **module, void **function) {
-    return build(device, st_gpu_kernel_name(variant->kernel), variant, NULL, module, function);
-}
-
-st_status st_simt_compile_wgsl(st_simt_device *device, const char *name, const char *wgsl, void **module, void **function) {
-    return build(device, name, NULL, wgsl, module, function);
 }

@@ -5,14 +5,13 @@
 
 #include "simt/native/simt_device.h"
 
-/*
- * Compiles and loads a kernel. The caller unloads the module. For a GPU newer than the compiler, it emits PTX for the newest known
- * architecture, which the driver compiles. Errors as for st_simt_kernel_take.
- */
-st_status st_simt_compile(st_simt_device *device, const st_gpu_variant *variant, void **module, void **function);
+enum { ST_SIMT_MODULE, ST_SIMT_FUNCTION }; /* the handles of a kernel */
 
-/* The same for any WGSL. */
-st_status st_simt_compile_wgsl(st_simt_device *device, const char *name, const char *wgsl, void **module, void **function);
+/*
+ * Implements `compile` of compiled_kernels.h. For a GPU newer than the compiler, it emits PTX for the newest known architecture, which the
+ * driver compiles. The message of ST_E_UNSUPPORTED has the first line of the log.
+ */
+st_status st_simt_compile(void *device, const st_gpu_text *wgsl, st_gpu_compiled *kernel);
 
 /* Implements compiler_key of gpu_calls.h. `device` is an st_simt_device. */
 st_status st_simt_compiler_key(const void *device, char key[ST_GPU_COMPILER_KEY_BYTES]);

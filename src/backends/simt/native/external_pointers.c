@@ -3,7 +3,7 @@
 #include <math.h>
 
 #include "base/fail.h"
-#include "gpu/device_memory.h"
+#include "gpu/device/device_memory.h"
 #include "simt/interop.h"
 #include "simt/native/simt_device.h"
 

@@ -133,8 +133,10 @@ static void describe(st_simt_device *device, void *handle, const char *driver, i
     if (call->uuid(handle, uuid, sizeof uuid) == 0) read_uuid(uuid, device->uuid);
     /* Every GPU that CUDA 12 supports has these limits: warps of 32, blocks of 1,024 threads, and 48 KiB of shared memory. */
     info->caps = st_caps_with_shared_mem(st_caps_cuda(32, 1024), 48 * 1024);
-    if (call->capability(handle, &device->major, &device->minor) == 0)
+    if (call->capability(handle, &device->major, &device->minor) == 0) {
+        info->caps.architecture = 10 * device->major + device->minor;
         info->caps.compute_units = (int32_t)ask(call->cores, handle) / cores_of_unit(device->major, device->minor);
+    }
     if (call->most_clock(handle, CLOCK_MEMORY, &clock) == 0) /* two transfers a clock */
         info->caps.bandwidth = 2e6 * clock * ask(call->bus_bits, handle) / 8;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* find_hip.c - discovers AMD GPUs through sysfs. If that lists none and ST_HIP_LIBRARY is set, queries that library. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -43,6 +44,7 @@ static void describe(st_simt_device *device, const st_kfd_gpu *gpu) {
     info->caps = st_caps_with_shared_mem(st_caps_hip(gpu->lanes == 32 ? 32 : 64, 1024), 64 * 1024);
     info->caps.compute_units = gpu->units;
     info->caps.bandwidth = gpu->bandwidth;
+    if (strncmp(gpu->architecture, "gfx", 3) == 0) info->caps.architecture = strtol(gpu->architecture + 3, NULL, 16) & 0xfffff;
     /* HIP's 16-byte UUID consists of the 16 hexadecimal characters that follow "GPU-". */
     if (gpu->uuid[0] != '\0') memcpy(device->uuid, gpu->uuid + 4, sizeof device->uuid);
 }

@@ -3,7 +3,7 @@
 #ifndef ST_SIMT_NATIVE_IN_FLIGHT_H
 #define ST_SIMT_NATIVE_IN_FLIGHT_H
 
-#include "gpu/device_memory.h"
+#include "gpu/device/device_memory.h"
 #include "simt/interop.h"
 #include "simt/native/simt_device.h"
 

@@ -7,10 +7,10 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "gpu/device_memory.h"
-#include "gpu/fit.h"
-#include "gpu/gpu_kernels.h"
-#include "gpu/self_check.h"
+#include "gpu/check/self_check.h"
+#include "gpu/device/device_memory.h"
+#include "gpu/select/fit.h"
+#include "gpu_plan/method.h"
 #include "rank/request.h"
 #include "simt/interop.h"
 #include "simt/native/in_flight.h"
@@ -18,7 +18,7 @@
 
 struct step {
     st_gpu_step step;
-    st_simt_kernel *kernel;
+    st_gpu_compiled *kernel;
 };
 
 struct st_simt_prepared {
@@ -45,9 +45,9 @@ void st_simt_prepared_hold(st_simt_prepared *prepared) { atomic_fetch_add(&prepa
 
 void st_simt_prepared_drop(st_simt_prepared *prepared, int stays) {
     const st_host host = prepared->host;
-    for (uint32_t i = 0; i < prepared->count && stays; i++) prepared->steps[i].kernel->module = NULL;
+    for (uint32_t i = 0; i < prepared->count && stays; i++) prepared->steps[i].kernel->handles[ST_SIMT_MODULE] = NULL;
     if (atomic_fetch_sub(&prepared->users, 1) > 1) return;
-    for (uint32_t i = 0; i < prepared->count; i++) st_simt_kernel_give(prepared->device, prepared->steps[i].kernel);
+    for (uint32_t i = 0; i < prepared->count; i++) st_gpu_kernel_give(&prepared->device->kernels, prepared->steps[i].kernel);
     st_release(&host, prepared->steps, prepared->steps_bytes);
     st_release(&host, prepared, sizeof *prepared);
 }
@@ -66,7 +66,7 @@ static st_status add_steps(st_simt_prepared *prepared, const st_gpu_program *pro
     for (uint32_t i = 0; i < program->count && status == ST_OK; i++) {
         struct step *added = &prepared->steps[prepared->count];
         added->step = program->steps[i];
-        status = st_simt_kernel_take(prepared->device, &program->steps[i].variant, &added->kernel);
+        status = st_gpu_kernel_take(&prepared->device->kernels, &program->steps[i].variant, false, &added->kernel);
         prepared->count += status == ST_OK;
     }
     return status;
@@ -154,7 +154,7 @@ st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_sim
 st_status st_simt_prepare_quantiles(const st_backend *backend, const st_gpu_quantiles *quantiles, st_simt_prepared **out,
                                     uint64_t *scratch_bytes) {
     const st_quantile_request *request = &quantiles->request;
-    const int shares_passes = quantiles->is_shared && quantiles->plans[0].choice.mk == ST_MK_RADIX;
+    const int shares_passes = quantiles->is_shared && !(st_gpu_method_of_plan(&quantiles->plans[0])->traits & ST_METHOD_THREAD_PER_ROW);
     st_gpu_row_quantiles counting = quantiles->counting;
     st_gpu_opened opened;
     st_simt_prepared *prepared;
@@ -187,7 +187,7 @@ st_status st_simt_prepare_kernel(const st_backend *backend, const st_gpu_variant
     st_status status = begin(backend, &opened, &prepared);
     if (status != ST_OK) return status;
     status = st_grow(&prepared->host, (void **)&prepared->steps, &prepared->steps_bytes, sizeof *prepared->steps);
-    if (status == ST_OK) status = st_simt_kernel_take(prepared->device, variant, &prepared->steps[0].kernel);
+    if (status == ST_OK) status = st_gpu_kernel_take(&prepared->device->kernels, variant, false, &prepared->steps[0].kernel);
     prepared->count = status == ST_OK;
     return hand_over(prepared, status, out);
 }
@@ -220,12 +220,20 @@ static st_status end_launches(st_simt_prepared *prepared, const struct launching
     return st_simt_answer(prepared->device, at->error, what);
 }
 
+/* Launches the kernel of the step at a position, with the parameters of `step`. */
+static int launch(const st_simt_prepared *prepared, uint32_t position, const st_gpu_step *step, const st_gpu_bindings *bindings,
+                  void *stream) {
+    st_launch made;
+    st_gpu_make_launch(step, prepared->steps[position].kernel, bindings, &made);
+    return st_simt_launch(prepared->device, &made, step->own, stream);
+}
+
 st_status st_simt_launch_kernel(st_simt_prepared *prepared, const st_gpu_step *step, const st_gpu_bindings *bindings,
                                 const st_backend_place places[ST_SIMT_PLACES], void *stream, const char *what) {
     const st_status status = check_device(prepared);
     if (status != ST_OK) return status;
     struct launching at = begin_launches(prepared, places, stream);
-    if (at.error == ST_CUDA_SUCCESS) at.error = st_simt_launch(prepared->device, prepared->steps[0].kernel, step, bindings, stream);
+    if (at.error == ST_CUDA_SUCCESS) at.error = launch(prepared, 0, step, bindings, stream);
     return end_launches(prepared, &at, at.error == ST_CUDA_SUCCESS, stream, what);
 }
 
@@ -286,7 +294,7 @@ st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_b
             numbers->flags |= ST_GPU_NUMBERS_LENGTHS;
             numbers->lengths_base = lengths;
         }
-        at.error = st_simt_launch(prepared->device, prepared->steps[launched].kernel, &step, &bindings, stream);
+        at.error = launch(prepared, launched, &step, &bindings, stream);
     }
     if (at.error == ST_CUDA_SUCCESS) at.error = st_simt_stop_timer(prepared->device, timer, stream);
     return end_launches(prepared, &at, launched > 0, stream, "a prepared plan");
@@ -310,12 +318,12 @@ st_status st_simt_launch_quantiles(st_simt_prepared *prepared, const st_backend_
     struct launching at = begin_launches(prepared, places, stream);
     for (; launched < prepared->count && at.error == ST_CUDA_SUCCESS; launched += at.error == ST_CUDA_SUCCESS) {
         st_gpu_step step = prepared->steps[launched].step;
-        const int selects = step.variant.kernel != ST_GPU_KERNEL_INTERPOLATE;
+        const int selects = step.method != NULL;
         if (selects)
             step.numbers.input_base += input;
         else
-            step.numbers.values_base = values;
-        at.error = st_simt_launch(prepared->device, prepared->steps[launched].kernel, &step, selects ? &selection : &interpolation, stream);
+            step.own[offsetof(st_gpu_interpolation, values_base) / sizeof values] = values;
+        at.error = launch(prepared, launched, &step, selects ? &selection : &interpolation, stream);
     }
     return end_launches(prepared, &at, launched > 0, stream, "prepared quantiles");
 }

@@ -141,34 +141,23 @@ static void drop(void *device, void *commands) {
     (void)commands;
 }
 
-/* Launches a program's steps. All its kernels are compiled and loaded before the first launch. */
-static st_status record(void *argument, const st_gpu_program *program, const st_gpu_bindings *bindings, void *commands,
-                        st_gpu_buffer **numbers) {
+static st_gpu_kernels *kernels_of(void *device) { return &((st_simt_device *)device)->kernels; }
+
+static st_status record(void *argument, st_launch_batch *batch, void *commands, st_gpu_buffer **uniforms) {
     st_simt_device *device = argument;
-    st_simt_kernel *kernels[ST_GPU_MOST_STEPS];
-    uint32_t ready = 0;
-    st_status status = st_simt_device_check(device);
+    void *const stream = for_thread(device)->stream;
+    st_simt_visit visit;
     (void)commands;
-    *numbers = NULL;
-    while (status == ST_OK && ready < program->count) {
-        status = st_simt_kernel_take(device, &program->steps[ready].variant, &kernels[ready]);
-        ready += status == ST_OK;
-    }
-    if (status == ST_OK) {
-        st_simt_visit visit;
-        uint32_t launched = 0;
-        void *const stream = for_thread(device)->stream;
-        int error = st_simt_enter(device, &visit);
-        const int inside = error == ST_CUDA_SUCCESS;
-        if (inside) error = st_simt_start_timer(device, bindings->timer, stream);
-        for (; launched < program->count && error == ST_CUDA_SUCCESS; launched += error == ST_CUDA_SUCCESS)
-            error = st_simt_launch(device, kernels[launched], &program->steps[launched], bindings, stream);
-        if (error == ST_CUDA_SUCCESS) error = st_simt_stop_timer(device, bindings->timer, stream);
-        if (inside) st_simt_leave(device, &visit);
-        status = st_simt_answer(device, error, "a launch");
-    }
-    while (ready > 0) st_simt_kernel_give(device, kernels[--ready]);
-    return status;
+    *uniforms = NULL;
+    int error = st_simt_enter(device, &visit);
+    if (error != ST_CUDA_SUCCESS) return st_simt_answer(device, error, "a launch");
+    error = st_simt_start_timer(device, batch->timer, stream);
+    for (; batch->started < batch->count && error == ST_CUDA_SUCCESS; batch->started += error == ST_CUDA_SUCCESS)
+        error = st_simt_launch(device, &batch->launches[batch->started], (const char *)batch->parameters + batch->started * batch->stride,
+                               stream);
+    if (error == ST_CUDA_SUCCESS) error = st_simt_stop_timer(device, batch->timer, stream);
+    st_simt_leave(device, &visit);
+    return st_simt_answer(device, error, "a launch");
 }
 
 static st_status copy(void *argument, void *commands, const char *what, const st_gpu_span *from, void *to, uint64_t offset) {
@@ -266,6 +255,7 @@ const st_gpu_calls st_simt_calls = {.open = open_device,
                                     .info = info_of,
                                     .close = close_device,
                                     .compiler_key = st_simt_compiler_key,
+                                    .kernels = kernels_of,
                                     .make = make,
                                     .free = free_buffer,
                                     .take = take,

@@ -14,7 +14,6 @@
 #include "base/fail.h"
 #include "base/fork_detection.h"
 #include "base/memory.h"
-#include "simt/kernel_source.h"
 #include "simt/native/in_flight.h"
 #include "simt/native/simt_kernels.h"
 #include "simt/native/uploads.h"
@@ -132,8 +131,7 @@ st_status st_simt_device_new(const st_host *host, st_simt_library *library, st_s
     pthread_mutex_init(&device->opening, NULL);
     pthread_mutex_init(&device->calls, NULL);
     pthread_mutex_init(&device->using, NULL);
-    pthread_mutex_init(&device->loading, NULL);
-    pthread_cond_init(&device->loaded, NULL);
+    st_gpu_kernels_open(host, &st_simt_kernel_compiler, device, &device->kernels);
     st_gpu_pool_open(host, &st_simt_maker, device, &device->pool);
     return ST_OK;
 }
@@ -201,12 +199,13 @@ static int read_limits(st_simt_device *device, int handle) {
                                                 .groups = 65535,
                                                 .lanes = (uint32_t)has[2],
                                                 .units = (uint32_t)has[3],
-                                                .offset_alignment = 256},
+                                                .offset_alignment = 256,
+                                                .backend = device->info.caps.backend,
+                                                .architecture = is_hip ? (int32_t)device->info.caps.architecture : 10 * has[4] + has[5]},
                                      .buffer_bytes = UINT64_MAX / 2,
                                      .cache_bytes = (uint64_t)has[6],
                                      .breaks_captures = ignores_relaxed_mode(device->library),
-                                     .timeout = INFINITY, /* CUDA and HIP report a failed kernel themselves */
-                                     .adapt = st_simt_choose_sweeps};
+                                     .timeout = INFINITY /* CUDA and HIP report a failed kernel themselves */};
     return error;
 }
 
@@ -249,7 +248,7 @@ static void close_context(st_simt_device *device) {
     if (device->stream != NULL) call->stream_finish(device->stream);
     st_simt_finish_callers(device);
     st_simt_in_use_close(device);
-    st_simt_kernels_close(device, 1);
+    st_gpu_kernels_clear(&device->kernels, st_simt_unload);
     for (int i = 0; i < ST_SIMT_EVENTS; i++)
         if (device->events[i] != NULL) call->event_free(device->events[i]);
     if (device->stream != NULL) call->stream_free(device->stream);
@@ -305,14 +304,13 @@ void st_simt_device_close(st_simt_device *device) {
     st_gpu_pool_close(&device->pool);
     if (left_behind) {
         st_simt_in_use_close(device);
-        st_simt_kernels_close(device, 0);
+        st_gpu_kernels_clear(&device->kernels, NULL);
     } else {
         close_context(device);
         pthread_mutex_destroy(&device->opening);
         pthread_mutex_destroy(&device->calls);
         pthread_mutex_destroy(&device->using);
-        pthread_mutex_destroy(&device->loading);
-        pthread_cond_destroy(&device->loaded);
+        st_gpu_kernels_close(&device->kernels);
     }
     st_release(&host, device, sizeof *device);
     st_simt_library_drop(library);

@@ -13,7 +13,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "gpu/buffer_pool.h"
+#include "gpu/device/buffer_pool.h"
 #include "simt/native/simt_library.h"
 #include "simt/simt_backend.h"
 
@@ -22,9 +22,6 @@ enum { ST_SIMT_CLOSED = 0, ST_SIMT_OPEN = 1 };
 /* The maximum number of submissions in flight. Each has an event; one more waits for the oldest. */
 enum { ST_SIMT_EVENTS = 64 };
 
-enum { ST_SIMT_BUCKETS = 256 };
-
-typedef struct st_simt_kernel st_simt_kernel;
 typedef struct st_simt_caller st_simt_caller; /* in_flight.c */
 typedef struct st_simt_kept st_simt_kept;
 
@@ -63,12 +60,8 @@ struct st_simt_device {
     st_simt_caller *_Atomic callers;
     st_simt_kept *kept;
 
-    pthread_mutex_t loading; /* guards the kernel list; not held while compiling */
-    pthread_cond_t loaded;
-    uint64_t clock;
-    int32_t kernel_count;
+    st_gpu_kernels kernels;
     _Atomic int64_t compile_ns;
-    st_simt_kernel *kernels[ST_SIMT_BUCKETS];
 };
 
 /* Creates a device without initializing CUDA. It retains the library until it is closed. Errors: ST_E_MEMORY. */

@@ -11,7 +11,7 @@
 
 #include "base/fail.h"
 #include "base/memory.h"
-#include "gpu/site_packages.h"
+#include "gpu/device/site_packages.h"
 
 /*
  * Stores the address of a symbol in the function pointer at `function`, and returns whether the symbol exists. It uses memcpy because ISO C

@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "base/fail.h"
-#include "gpu/fit.h"
+#include "gpu/select/fit.h"
 #include "simt/interop.h"
 #include "simt/native/simt_device.h"
 

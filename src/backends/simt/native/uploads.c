@@ -10,7 +10,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "gpu/gpu_run.h"
+#include "gpu/device/gpu_run.h"
 
 /* More would only make the host run ahead of the bus. */
 static const uint64_t MOST_SENT = (uint64_t)16 << 20;

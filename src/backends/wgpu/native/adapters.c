@@ -9,7 +9,7 @@
 #include "base/memory.h"
 #include "base/processor.h"
 #include "wgpu/native/device_state.h"
-#include "gpu/site_packages.h"
+#include "gpu/device/site_packages.h"
 
 #ifdef _WIN32
 #define DRIVER_ADVICE "install the GPU's Vulkan driver, or for Direct3D 12 put Microsoft's dxcompiler.dll on PATH"

@@ -7,7 +7,7 @@
 #ifndef ST_BACKENDS_WGPU_NATIVE_BUFFERS_H
 #define ST_BACKENDS_WGPU_NATIVE_BUFFERS_H
 
-#include "gpu/gpu_calls.h"
+#include "gpu/device/gpu_calls.h"
 #include "wgpu/native/device.h"
 
 /*

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* callers_objects.c - devices and buffers that a program made with WebGPU itself. */
 #include "base/fail.h"
-#include "gpu/device_memory.h"
+#include "gpu/device/device_memory.h"
 #include "wgpu/native/device.h"
 #include "wgpu/wgpu_backend.h"
 

@@ -198,8 +198,7 @@ st_status st_wgpu_device_new(const st_host *host, st_wgpu_connection *connection
     pthread_mutex_init(&device->opening, NULL);
     pthread_mutex_init(&device->calls, NULL);
     st_gpu_pool_open(host, &st_wgpu_maker, device, &device->pool);
-    pthread_mutex_init(&device->cache, NULL);
-    pthread_cond_init(&device->compiled, NULL);
+    st_gpu_kernels_open(host, &st_wgpu_compiler, device, &device->kernels);
     pthread_cond_init(&device->unmapped, NULL);
     *out = device;
     return ST_OK;
@@ -367,8 +366,7 @@ void st_wgpu_device_close(st_wgpu_device *device) {
     if (device->adapter != NULL) call->AdapterRelease(device->adapter);
     pthread_mutex_destroy(&device->opening);
     pthread_mutex_destroy(&device->calls);
-    pthread_mutex_destroy(&device->cache);
-    pthread_cond_destroy(&device->compiled);
+    st_gpu_kernels_close(&device->kernels);
     pthread_cond_destroy(&device->unmapped);
     st_release(&host, device, sizeof *device);
     st_wgpu_connection_drop(connection);

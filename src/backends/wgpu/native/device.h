@@ -9,7 +9,7 @@
 #ifndef ST_BACKENDS_WGPU_NATIVE_DEVICE_H
 #define ST_BACKENDS_WGPU_NATIVE_DEVICE_H
 
-#include "gpu/gpu_program.h"
+#include "gpu_plan/program.h"
 #include "wgpu/adapters.h"
 #include "wgpu/native/library.h"
 

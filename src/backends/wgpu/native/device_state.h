@@ -6,7 +6,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "gpu/buffer_pool.h"
+#include "gpu/device/buffer_pool.h"
 #include "wgpu/native/buffers.h"
 #include "wgpu/native/pipelines.h"
 #include "wgpu/native/receipts.h"
@@ -23,13 +23,7 @@ typedef struct st_wgpu_connection {
 
 enum { ST_WGPU_CLOSED = 0, ST_WGPU_OPEN = 1, ST_WGPU_BROKEN = 2 };
 
-/* A pipeline of the cache. */
-typedef struct st_wgpu_cached {
-    st_gpu_variant variant;
-    WGPUComputePipeline pipeline; /* NULL while a thread compiles it */
-    int32_t taken;                /* 1 where the entry is in use */
-    uint64_t asked;               /* when it was last asked for */
-} st_wgpu_cached;
+enum { ST_WGPU_STAND_IN_BYTES = 256 };
 
 struct st_wgpu_device {
     st_host host;
@@ -67,13 +61,8 @@ struct st_wgpu_device {
 
     st_gpu_pool pool;
 
-    WGPUBindGroupLayout bindings;
-    WGPUPipelineLayout layout;
+    st_gpu_kernels kernels;
     WGPUBuffer nothing[2]; /* for bindings that are not used: read only, and written */
-    pthread_mutex_t cache;
-    pthread_cond_t compiled;
-    uint64_t clock, compilations; /* under cache */
-    st_wgpu_cached pipelines[ST_WGPU_MOST_PIPELINES];
 };
 
 /* A device that is neither open nor known to any adapter. ST_E_MEMORY. */

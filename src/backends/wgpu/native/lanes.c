@@ -1,30 +1,24 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* lanes.c - measures how many lanes a subgroup has, by asking from inside a kernel. */
-#include <string.h>
-
-#include "base/fail.h"
 #include "wgpu/native/device_state.h"
 #include "wgpu/wgpu_backend.h"
 
 enum { THREADS = 128, LARGEST = 1, SMALLEST = 2 }; /* words of the state: the second starts at ~0 */
 
-static st_status write_text(const st_gpu_variant *variant, char *text, size_t capacity, size_t *length) {
-    static const char kernel[] = "@group(0) @binding(6) var<storage, read_write> state: array<atomic<u32>>;\n"
-                                 "@compute @workgroup_size(128) fn main(@builtin(subgroup_size) size: u32) {\n"
-                                 "    atomicMax(&state[1], size);\n"
-                                 "    atomicMin(&state[2], size);\n"
-                                 "}\n";
-    (void)variant;
-    *length = sizeof kernel - 1;
-    if (capacity <= *length) return ST_E_CAPACITY;
-    memcpy(text, kernel, sizeof kernel);
-    return ST_OK;
+static void put_lanes(st_gpu_text *text) {
+    st_gpu_put(text, "@group(0) @binding(6) var<storage, read_write> state: array<atomic<u32>>;\n"
+                     "@compute @workgroup_size(128) fn main(@builtin(subgroup_size) size: u32) {\n"
+                     "    atomicMax(&state[1], size);\n"
+                     "    atomicMin(&state[2], size);\n"
+                     "}\n");
 }
+
+static const st_gpu_kernel kernel = {.name = "lanes", .write = put_lanes};
 
 st_status st_wgpu_lanes_measure(st_wgpu_device *device, uint32_t *lanes) {
     const uint32_t before[ST_GPU_STATE_WORDS] = {[SMALLEST] = UINT32_MAX};
     uint32_t after[ST_GPU_STATE_WORDS];
-    const st_gpu_step step = {.variant = {.kernel = UINT32_MAX, .workgroup = THREADS}, .groups = {4, 1}};
+    const st_gpu_step step = {.variant = {.kernel = &kernel, .workgroup = THREADS}, .groups = {4, 1}};
     st_gpu_program program = {.count = 1, .steps = {step}};
     st_gpu_buffer *state, *numbers = NULL;
     WGPUCommandEncoder encoder = NULL;
@@ -35,7 +29,7 @@ st_status st_wgpu_lanes_measure(st_wgpu_device *device, uint32_t *lanes) {
     status = st_wgpu_upload(device, state->handle, 0, before, sizeof before);
     if (status == ST_OK) status = st_wgpu_encoder(device, &encoder);
     if (status == ST_OK) {
-        status = st_wgpu_record(device, &program, &bindings, write_text, encoder, &numbers);
+        status = st_gpu_record(&st_wgpu_calls, device, &program, &bindings, encoder, &numbers);
         status = st_gpu_submit_or_drop(&st_wgpu_calls, device, encoder, status, "measuring subgroups", NULL);
     }
     if (status == ST_OK) status = st_wgpu_download(device, state->handle, 0, after, sizeof after);

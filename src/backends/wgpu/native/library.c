@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/fail.h"
-#include "gpu/site_packages.h"
+#include "gpu/device/site_packages.h"
 
 #ifdef _WIN32
 #define NAME "wgpu_native"

@@ -3,7 +3,7 @@
 #ifndef ST_BACKENDS_WGPU_NATIVE_RECEIPTS_H
 #define ST_BACKENDS_WGPU_NATIVE_RECEIPTS_H
 
-#include "gpu/gpu_calls.h"
+#include "gpu/device/gpu_calls.h"
 #include "wgpu/native/device.h"
 
 enum { ST_WGPU_RECEIPTS = 64 }; /* submissions in flight */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * record.h - programs into commands, commands into the queue, and waiting for them.
+ * record.h - launches into commands, commands into the queue, and waiting for them.
  *
  * An execution: st_wgpu_device_open, buffers, st_wgpu_encoder, st_wgpu_record (and st_wgpu_calls.copy),
  * st_wgpu_submit, st_wgpu_finish. From any thread, outside a scope; one encoder belongs to one thread at a time.
@@ -16,14 +16,12 @@ st_status st_wgpu_encoder(st_wgpu_device *device, WGPUCommandEncoder *encoder);
 void st_wgpu_encoder_drop(st_wgpu_device *device, WGPUCommandEncoder encoder);
 
 /*
- * Appends a program's dispatches to an encoder, one's own or a caller's, in one compute pass: each step sees what the steps
- * before it wrote. Nothing is submitted. *numbers is the buffer of the steps' numbers, the caller's to give back with
- * st_wgpu_buffer_give: after st_wgpu_submit of an own encoder; with a caller's encoder, when its commands will not run again.
- * On failure *numbers is NULL and the encoder is to be dropped. Kernels that are new to the device are compiled from what
- * text writes (st_gpu_source).
+ * `record`, `bind` and `unbind` of gpu_calls.h. A batch is one compute pass in an encoder, one's own or a caller's. With a caller's, give
+ * *uniforms back when its commands will not run again.
  */
-st_status st_wgpu_record(st_wgpu_device *device, const st_gpu_program *program, const st_gpu_bindings *bindings, st_gpu_text text,
-                         WGPUCommandEncoder encoder, st_gpu_buffer **numbers);
+st_status st_wgpu_record(void *device, st_launch_batch *batch, void *encoder, st_gpu_buffer **uniforms);
+st_status st_wgpu_bind(void *device, st_launch *launch, st_gpu_span parameters);
+void st_wgpu_unbind(void *device, void *bindings);
 
 /*
  * Finishes an encoder and submits it; the encoder is gone in any case. *ticket may be NULL. Submissions of one device run

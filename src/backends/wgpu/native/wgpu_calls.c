@@ -39,10 +39,7 @@ static st_status begin(void *device, void **commands) {
     return status;
 }
 
-static st_status record(void *device, const st_gpu_program *program, const st_gpu_bindings *bindings, void *commands,
-                        st_gpu_buffer **numbers) {
-    return st_wgpu_record(device, program, bindings, st_gpu_source, commands, numbers);
-}
+static st_gpu_kernels *kernels_of(void *device) { return &((st_wgpu_device *)device)->kernels; }
 
 static st_status copy(void *argument, void *commands, const char *what, const st_gpu_span *from, void *to, uint64_t offset) {
     st_wgpu_device *device = argument;
@@ -72,6 +69,7 @@ const st_gpu_calls st_wgpu_calls = {.open = open_device,
                                     .check = check,
                                     .info = info_of,
                                     .close = close_device,
+                                    .kernels = kernels_of,
                                     .make = make,
                                     .free = free_buffer,
                                     .take = take,
@@ -81,10 +79,12 @@ const st_gpu_calls st_wgpu_calls = {.open = open_device,
                                     .end_uploads = end_uploads,
                                     .download = st_wgpu_download,
                                     .begin = begin,
-                                    .record = record,
+                                    .record = st_wgpu_record,
                                     .copy = copy,
                                     .submit = submit,
                                     .drop = drop,
+                                    .bind = st_wgpu_bind,
+                                    .unbind = st_wgpu_unbind,
                                     .mark = mark,
                                     .wait = wait_for,
                                     .finish = finish,

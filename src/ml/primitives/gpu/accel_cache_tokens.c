@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* accel_cache_tokens.c - plans kernels/primitives/cache_tokens.wgsl. */
+/* accel_cache_tokens.c - plans kernels/tensor/cache_tokens.wgsl. */
 #include "primitives/gpu/accel_job.h"
 
 enum { THREADS = 64, ROTATION_SLOT = 3, LENGTH_SLOT = 4 };

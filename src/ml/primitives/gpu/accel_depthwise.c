@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* accel_depthwise.c - plans depthwise convolutions for kernels/primitives/depthwise.wgsl. The job's axes are those before the planes. */
+/* accel_depthwise.c - plans depthwise convolutions for kernels/tensor/depthwise.wgsl. The job's axes are those before the planes. */
 #include <stdlib.h>
 
 #include "primitives/gpu/accel_job.h"

@@ -19,12 +19,12 @@
 #ifndef ST_PRIMITIVES_GPU_ACCEL_FAULTS_H
 #define ST_PRIMITIVES_GPU_ACCEL_FAULTS_H
 
-#include "gpu/gpu_program.h"
+#include "gpu_plan/program.h"
 
 /* A call that would need one more check waits first. Errors that are due to more threads than ST_DUE_THREADS replace the oldest. */
 enum { ST_CHECK_WORDS = 8, ST_CHECKS = 32 * ST_CHECK_WORDS, ST_DUE_THREADS = 64 };
 
-/* What kernels report in, as `faults` in kernels/primitives/parameters.wgsl. Selections use `state`, whose first word has the flags. */
+/* What kernels report in, as `faults` in kernels/tensor/parameters.wgsl. Selections use `state`, whose first word has the flags. */
 typedef struct st_fault_words {
     uint32_t state[ST_GPU_STATE_WORDS], checks[ST_CHECK_WORDS];
 } st_fault_words;

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* accel_fft.c - queues FFTs of device arrays, with the planner, the self-check and the kernels of the engine. */
-#include "device/gpu_fft_model.h"
 #include "engine/fft_devices.h"
-#include "gpu/fft_parts.h"
-#include "gpu/self_check.h"
-#include "primitives/gpu/accel_recording.h"
+#include "gpu/check/self_check.h"
+#include "gpu/fft/fft_parts.h"
+#include "gpu_plan/gpu_fft_model.h"
+#include "gpu_plan/rates.h"
+#include "primitives/gpu/accel_queue.h"
 #include "spectral/fft_request.h"
 
 /*
@@ -38,24 +39,23 @@ static void place_part(const void *argument, const st_fft_request *part, st_fft_
     st_gpu_transform_bind(part, arrays->places, 0, arrays->alignment, arrays->slices, layout);
 }
 
-/* Submits a program for each part that fits the bindings. It requires the lock. */
-static st_status submit_parts(st_accelerator *device, st_gpu_transform_run *run, const st_program_needs *needs, int64_t first) {
+/* Queues a program for each part that fits the bindings. It requires the lock. */
+static st_status queue_parts(st_accelerator *device, st_gpu_transform_run *run, const st_accel_uses *uses, int64_t first) {
     st_gpu_slice slices[2];
     const placing arrays = {{(uint64_t)first * sizeof(float), 0}, run->limits.offset_alignment, slices};
     st_gpu_bindings bindings = {.span = {[ST_GPU_LISTS] = {run->tables->buffer->handle, 0, run->tables->bytes},
                                          [ST_GPU_STATE] = {device->faults, 0, ST_GPU_STATE_WORDS * sizeof(uint32_t)}}};
+    const double bytes_per_ns = 1e-9 * st_gpu_bandwidth(&device->info.caps);
     st_gpu_program program;
     do {
         st_status status = st_gpu_transform_compose(run, place_part, &arrays, &program);
         if (status != ST_OK) return status;
 
-        bindings.span[ST_GPU_INPUT] = (st_gpu_span){needs->input->handle, slices[0].offset, slices[0].bytes};
-        bindings.span[ST_GPU_VALUES] = (st_gpu_span){needs->output->handle, slices[1].offset, slices[1].bytes};
-        status = st_accel_submit_program(device, &program, &bindings);
+        bindings.span[ST_GPU_INPUT] = (st_gpu_span){uses->buffers[1]->handle, slices[0].offset, slices[0].bytes};
+        bindings.span[ST_GPU_VALUES] = (st_gpu_span){uses->buffers[0]->handle, slices[1].offset, slices[1].bytes};
+        status = st_accel_enqueue_program(device, &program, bindings,
+                                          program.count * (double)(slices[0].bytes + slices[1].bytes) / bytes_per_ns, *uses);
         if (status != ST_OK) return status;
-
-        st_recording *recording = st_recording_on(device);
-        if (recording != NULL) st_recording_add_program(recording, &program, &bindings, needs);
     } while (st_transform_cut_next(run->request, &run->cut));
     return ST_OK;
 }
@@ -67,17 +67,15 @@ static int uses_lanes(const st_gpu_transform_run *run) {
 }
 
 static st_status queue(st_accelerator *device, st_gpu_transform_run *run, st_accel_buffer *input, int64_t first, st_accel_buffer *output) {
-    const st_program_needs needs = {
-        .input = input, .output = output, .tables = run->tables, .hazards = uses_lanes(run) ? ST_GPU_FLAG_LANES : 0};
+    const st_accel_uses uses = {
+        .count = 2, .written = 1, .buffers = {output, input}, .tables = run->tables, .hazards = uses_lanes(run) ? ST_GPU_FLAG_LANES : 0};
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
 
     st_provenance sources = {0};
     st_faults_read(device, input, &sources);
     st_faults_write(device, output, &sources);
-    status = st_accel_flush(device);
-    if (status == ST_OK) status = submit_parts(device, run, &needs, first);
-    return st_accel_unlock(device, status);
+    return st_accel_unlock(device, queue_parts(device, run, &uses, first));
 }
 
 st_status st_accel_fft(st_accelerator *device, const st_fft_request *request, st_accel_buffer *input, int64_t first,

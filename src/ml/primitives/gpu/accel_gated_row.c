@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* accel_gated_row.c - plans kernels/primitives/gated_row.wgsl. */
+/* accel_gated_row.c - plans kernels/tensor/gated_row.wgsl. */
 #include "primitives/gpu/accel_job.h"
 #include "primitives/map_table.h"
 

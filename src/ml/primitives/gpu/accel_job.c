@@ -246,19 +246,20 @@ st_status st_job_dispatch(const st_accel_job *job, const st_accel_group groups[4
         parameters.upper[slot] = (uint32_t)(bits >> 32);
     }
 
-    st_accel_buffer *buffers[ST_SLOTS];
-    int bound = 0, windowed = -1, window_span = 0;
+    st_accel_uses uses = {.is_job = true};
+    int windowed = -1, window_span = 0;
     for (int role = ST_ROLE_OUTPUT; role <= ST_ROLE_INPUT; role++)
         for (int slot = 0; slot < ST_SLOTS; slot++) {
             if (job->variant.slots[slot].role != role) continue;
-            buffers[bound++] = job->slots[slot].buffer;
-            bind_extent(job, slot, extent_of(job, slot), &launch.spans[bound], &parameters);
-            if (job->slots[slot].is_windowed) windowed = slot, window_span = bound;
+            uses.buffers[uses.count++] = job->slots[slot].buffer;
+            uses.written += role == ST_ROLE_OUTPUT;
+            bind_extent(job, slot, extent_of(job, slot), &launch.spans[uses.count], &parameters);
+            if (job->slots[slot].is_windowed) windowed = slot, window_span = uses.count;
         }
     for (int slot = 0; slot < ST_SLOTS; slot++)
         if (job->variant.slots[slot].role == ST_ROLE_ALIAS) parameters.first[slot] = parameters.first[ST_SLOT_OUT];
-    st_dump_launch(st_accel_dumped(&variant), launch.groups, variant.threads, &parameters, sizeof parameters);
-    if (windowed < 0) return st_accel_enqueue(device, &launch, &parameters, work, bound, buffers);
+    st_dump_launch(&launch, &parameters, sizeof parameters);
+    if (windowed < 0) return st_accel_enqueue(device, &launch, &parameters, work, &uses);
 
     /* All windows but the last end where a binding can begin, so that none overlap. */
     const extent whole = extent_of(job, windowed);
@@ -267,7 +268,7 @@ st_status st_job_dispatch(const st_accel_job *job, const st_accel_group groups[4
         next = st_least(end, (first + most_bound(job, windowed)) / unit * unit);
         parameters.args[WINDOW_ARGUMENT] =
             bind_extent(job, windowed, (extent){first, next - first}, &launch.spans[window_span], &parameters);
-        status = st_accel_enqueue(device, &launch, &parameters, work, bound, buffers);
+        status = st_accel_enqueue(device, &launch, &parameters, work, &uses);
     }
     return status;
 }

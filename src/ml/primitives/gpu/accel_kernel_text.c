@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * accel_kernel_text.c - assembles a kernel's WGSL from the files of kernels/primitives, and generates what depends on the variant:
+ * accel_kernel_text.c - assembles a kernel's WGSL from the files of kernels/tensor, and generates what depends on the variant:
  *
  *     WG, KIND, IS_FLAT...        constants
  *     read3(at), write3(at, x)    slot 3's element as Bits, in its own dtype; a half as an f32
@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "base/fail.h"
-#include "gpu/wgsl_origin.h"
+#include "gpu/text/wgsl_origin.h"
 #include "primitives/map_table.h"
 
 extern const char st_primitives_parameters[], st_primitives_bits[], st_primitives_reals[], st_primitives_integers[],

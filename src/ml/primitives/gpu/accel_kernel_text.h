@@ -5,7 +5,7 @@
 
 #include "primitives/accelerator.h"
 
-/* The files of kernels/primitives that define `run`. */
+/* The files of kernels/tensor that define `run`. */
 enum {
     ST_ACCEL_KERNEL_MAP,
     ST_ACCEL_KERNEL_DROPOUT,

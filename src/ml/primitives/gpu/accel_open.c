@@ -6,34 +6,18 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "engine/context_state.h"
-#include "gpu/device_memory.h"
-#include "gpu/self_check.h"
+#include "gpu/check/self_check.h"
+#include "gpu/device/device_memory.h"
 #include "primitives/cursor.h"
 #include "primitives/gpu/accel_queue.h"
 #include "spiraltorch/plan.h"
-
-static const st_launcher *launcher_for(const st_device_info *info) {
-#ifdef ST_SIMT
-    if (st_accel_is_simt(info)) return &st_simt_launcher;
-#endif
-#ifdef ST_WGPU
-    if (!st_accel_is_simt(info)) return &st_wgpu_launcher;
-#endif
-    (void)info;
-    return NULL;
-}
 
 /* Work that was never submitted is dropped. In a forked child, the lists may be inconsistent, so they are left alone. */
 static void close_accelerator(st_gpu_client *client) {
     st_accelerator *device = (st_accelerator *)client;
     const st_host host = device->host;
     if (device->forks == st_forks()) {
-        for (int i = 0; i < ST_KERNEL_BUCKETS; i++)
-            for (st_accel_kernel *kernel = device->kernels[i], *next; kernel != NULL; kernel = next) {
-                next = kernel->next;
-                device->launcher->release(device->driver, &kernel->compiled);
-                st_release(&host, kernel, sizeof *kernel);
-            }
+        st_accel_clear_batch(device);
         st_accel_pool_empty(device);
         if (device->faults != NULL) device->calls->free(device->driver, device->faults);
         pthread_mutex_destroy(&device->lock);
@@ -54,7 +38,6 @@ st_status st_accel_create(st_context *context, int32_t position, st_gpu_self *gp
     device->forks = st_forks();
     device->gpu = gpu;
     device->calls = gpu->calls;
-    device->launcher = launcher_for(&registered->info);
     device->driver = gpu->device;
     device->info = registered->info;
     device->position = position;
@@ -130,5 +113,6 @@ void st_accel_count(st_accelerator *device, st_accel_counts *counts) {
     const int is_own = device->forks == st_forks();
     if (is_own) pthread_mutex_lock(&device->lock);
     *counts = device->counts;
+    counts->kernels = device->calls->kernels(device->driver)->kept;
     if (is_own) pthread_mutex_unlock(&device->lock);
 }

@@ -11,7 +11,7 @@
 
 #include "base/memory.h"
 #include "base/splitmix.h"
-#include "gpu/self_check.h"
+#include "gpu/check/self_check.h"
 #include "primitives/gpu/accel_queue.h"
 
 /* Rows and columns exceed the largest tile, and are no multiples of any. */

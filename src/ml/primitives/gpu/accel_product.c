@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * accel_product.c - plans products for kernels/primitives/product.wgsl.
+ * accel_product.c - plans products for kernels/tensor/product.wgsl.
  *
  * A product with only a few rows or columns is bound by memory. It runs as few_rows.wgsl if its layout allows wide loads, and otherwise
  * as a reduction. Many terms are cut into pieces. None of this depends on the tile, so the tile changes no bit.
  */
-#include "device/gpu_matmul_model.h"
 #include "engine/planning.h"
+#include "gpu_plan/gpu_matmul_model.h"
 #include "primitives/cursor.h"
 #include "primitives/gpu/accel_job.h"
 #include "primitives/map_table.h"

@@ -14,7 +14,7 @@
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "base/poison.h"
-#include "device/gpu_rules.h"
+#include "device/caps.h"
 #include "engine/context_state.h"
 #include "engine/measuring.h"
 #include "primitives/accelerator.h"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* accel_queue.c - caches kernels, batches dispatches, and waits for them. */
+/* accel_queue.c - batches dispatches, and waits for them. */
 #include "primitives/gpu/accel_queue.h"
 
 #include <string.h>
 
 #include "base/memory.h"
-#include "gpu/self_check.h"
+#include "gpu/check/self_check.h"
 #include "primitives/gpu/accel_recording.h"
 
 /* A batch with this many multiply-adds is submitted early. That keeps the GPU busy, and far from the watchdogs of operating systems. */
@@ -22,78 +22,51 @@ st_status st_accel_lock(st_accelerator *device) {
 
 /* ---- kernels ---- */
 
-static st_status compile(st_accelerator *device, st_accel_kernel *kernel) {
-    const st_accel_variant *variant = &kernel->variant;
-    kernel->compiled = (st_launch_kernel){.threads = variant->threads, .writable = 1, .spans = 1};
+/* Binding 0 is the uniform block, and binding 1 the faults. The outputs come before the inputs. */
+static void put_job(st_gpu_text *text) {
+    st_accel_variant variant;
+    memcpy(&variant, text->variant->own, sizeof variant);
+    uint32_t outputs = 0, inputs = 0;
     for (int slot = 0; slot < ST_SLOTS; slot++) {
-        kernel->compiled.writable += variant->slots[slot].role == ST_ROLE_OUTPUT;
-        kernel->compiled.spans += variant->slots[slot].role >= ST_ROLE_OUTPUT;
+        outputs += variant.slots[slot].role == ST_ROLE_OUTPUT;
+        inputs += variant.slots[slot].role == ST_ROLE_INPUT;
     }
-    st_accel_text text = {.bytes = st_allocate(&device->host, ST_ACCEL_TEXT_BYTES), .capacity = ST_ACCEL_TEXT_BYTES};
-    if (text.bytes == NULL) return st_fail(ST_E_MEMORY, "no memory for the text of a kernel");
-    st_status status = st_accel_kernel_text(variant, &text);
-    if (status == ST_OK) status = st_dump_text(st_accel_dumped(variant), "wgsl", text.bytes);
-    if (status == ST_OK) status = device->launcher->compile(device->driver, st_accel_kernel_name(variant), text.bytes, &kernel->compiled);
-    st_release(&device->host, text.bytes, text.capacity);
+    st_accel_text wgsl = {.bytes = text->bytes, .capacity = text->capacity};
+    text->name = st_accel_kernel_name(&variant);
+    text->signature = (st_gpu_signature){.count = 2 + outputs + inputs, .written = (4U << outputs) - 2};
+    text->status = st_accel_kernel_text(&variant, &wgsl);
+    text->length = wgsl.length;
+}
+
+st_status st_accel_kernel_for(st_accelerator *device, const st_accel_variant *variant, const st_gpu_compiled **kernel) {
+    static const st_gpu_kernel job = {.name = "tensors", .write = put_job};
+    st_gpu_variant key = {.kernel = &job, .workgroup = variant->threads};
+    st_gpu_compiled *found = NULL;
+    ST_GPU_SET_OWN(&key, *variant);
+    st_status status = st_accel_self_check(device, variant);
+    if (status == ST_OK) status = st_gpu_kernel_take(device->calls->kernels(device->driver), &key, true, &found);
+    *kernel = found;
     return status;
-}
-
-static uint32_t bucket_of(const st_accel_variant *variant) {
-    uint32_t words[sizeof *variant / 4], hash = 0;
-    memcpy(words, variant, sizeof words);
-    for (size_t i = 0; i < sizeof words / 4; i++) hash = (hash + words[i]) * 0x9e3779b9u;
-    return (hash >> 24) % ST_KERNEL_BUCKETS;
-}
-
-static st_accel_kernel *find_kernel(st_accel_kernel *kernel, const st_accel_variant *variant) {
-    while (kernel != NULL && memcmp(&kernel->variant, variant, sizeof *variant) != 0) kernel = kernel->next;
-    return kernel;
-}
-
-void st_accel_take_over_kernels(st_accelerator *device, st_accelerator *probe) {
-    for (int i = 0; i < ST_KERNEL_BUCKETS; i++)
-        for (st_accel_kernel **link = &probe->kernels[i], *kernel; (kernel = *link) != NULL;) {
-            if (kernel->variant.kernel != ST_ACCEL_KERNEL_ROWS || find_kernel(device->kernels[i], &kernel->variant) != NULL) {
-                link = &kernel->next;
-                continue;
-            }
-            *link = kernel->next;
-            kernel->next = device->kernels[i];
-            device->kernels[i] = kernel;
-            device->counts.kernels++;
-        }
-}
-
-st_status st_accel_kernel_for(st_accelerator *device, const st_accel_variant *variant, const st_launch_kernel **compiled) {
-    st_accel_kernel **bucket = &device->kernels[bucket_of(variant)], *kernel = find_kernel(*bucket, variant);
-    if (kernel == NULL) {
-        kernel = st_allocate(&device->host, sizeof *kernel);
-        if (kernel == NULL) return st_fail(ST_E_MEMORY, "no memory to keep track of a kernel");
-        *kernel = (st_accel_kernel){.variant = *variant, .next = *bucket};
-        st_status status = st_accel_self_check(device, variant);
-        if (status == ST_OK) status = compile(device, kernel);
-        if (status != ST_OK) {
-            st_release(&device->host, kernel, sizeof *kernel);
-            return status;
-        }
-        *bucket = kernel;
-        device->counts.kernels++;
-    }
-    *compiled = &kernel->compiled;
-    return ST_OK;
 }
 
 /* ---- batches ---- */
 
 /* Records the open batch. With a readback buffer, the span and then the faults are copied into that. */
 static st_status record(st_accelerator *device, void *commands, const st_gpu_span *span, void *readback, st_gpu_buffer **uniforms) {
-    st_launch_batch batch = {device->queued, device->started, device->launches, device->parameters};
-    st_status status = batch.count > 0 ? device->launcher->record(device->driver, &batch, commands, uniforms) : ST_OK;
+    st_launch_batch batch = {
+        device->queued, device->started, device->launches, device->parameters, ST_LAUNCH_PARAMETER_BYTES, ST_LAUNCH_PARAMETER_BYTES, NULL};
+    st_status status = batch.count > 0 ? device->calls->record(device->driver, &batch, commands, uniforms) : ST_OK;
     device->started = batch.started;
     if (status != ST_OK || readback == NULL) return status;
     const st_gpu_span faults = {device->faults, 0, sizeof(st_fault_words)};
     if (span->bytes > 0) status = device->calls->copy(device->driver, commands, "download", span, readback, 0);
     return status == ST_OK ? device->calls->copy(device->driver, commands, "download", &faults, readback, span->bytes) : status;
+}
+
+void st_accel_clear_batch(st_accelerator *device) {
+    for (uint32_t i = 0; i < device->queued; i++) st_gpu_tables_drop(device->gpu, device->tables[i]);
+    device->queued = device->started = 0;
+    device->work = 0;
 }
 
 static st_status submit(st_accelerator *device, const st_gpu_span *span, void *readback) {
@@ -114,28 +87,55 @@ static st_status submit(st_accelerator *device, const st_gpu_span *span, void *r
     }
     device->counts.submissions++;
     device->batch++;
-    device->queued = device->started = 0;
-    device->work = 0;
+    st_accel_clear_batch(device);
     return ST_OK;
 }
 
 st_status st_accel_flush(st_accelerator *device) { return device->queued > 0 ? submit(device, NULL, NULL) : ST_OK; }
 
 /* A full batch is submitted before the next dispatch, not after its last one, so that a call that fails has queued nothing. */
-st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work, int count,
-                           st_accel_buffer *const *buffers) {
+st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work,
+                           const st_accel_uses *uses) {
     if (device->queued == ST_BATCH_DISPATCHES || device->work + work > BATCH_WORK) {
         const st_status status = st_accel_flush(device);
         if (status != ST_OK) return status;
     }
+    st_gpu_tables_hold(device->gpu, uses->tables);
+    device->tables[device->queued] = uses->tables;
     device->launches[device->queued] = *launch;
     device->parameters[device->queued++] = *parameters;
     device->work += work;
     device->counts.dispatches++;
-    for (int i = 0; i < count; i++) buffers[i]->batch = device->batch;
+    for (int i = 0; i < uses->count; i++) uses->buffers[i]->batch = device->batch;
     st_recording *recording = st_recording_on(device);
-    if (recording != NULL) st_recording_add_launch(recording, launch, parameters, work, count, buffers);
+    if (recording != NULL) st_recording_add_launch(recording, launch, parameters, work, uses);
     return ST_OK;
+}
+
+st_status st_accel_enqueue_program(st_accelerator *device, const st_gpu_program *program, st_gpu_bindings bindings, double ns,
+                                   st_accel_uses uses) {
+    static const double batch_ns = 10e6;
+    st_gpu_compiled *kernels[ST_GPU_MOST_STEPS];
+    st_accel_buffer *scratch = NULL;
+    st_status status = ST_OK;
+    for (uint32_t i = 0; i < program->count && status == ST_OK; i++)
+        status = st_gpu_kernel_take(device->calls->kernels(device->driver), &program->steps[i].variant, true, &kernels[i]);
+    if (status == ST_OK && program->scratch_bytes > 0)
+        status = st_accel_pool_take(device, ST_I32, (int64_t)program->scratch_bytes / 4, 0, &scratch);
+    if (scratch != NULL) {
+        bindings.span[ST_GPU_SCRATCH] = (st_gpu_span){scratch->handle, 0, program->scratch_bytes};
+        uses.buffers[uses.count++] = uses.buffers[uses.written];
+        uses.buffers[uses.written++] = scratch;
+    }
+    for (uint32_t i = 0; i < program->count && status == ST_OK; i++) {
+        st_launch launch = {};
+        st_accel_parameters parameters = {};
+        memcpy(&parameters, program->steps[i].own, sizeof program->steps[i].own);
+        st_gpu_make_launch(&program->steps[i], kernels[i], &bindings, &launch);
+        status = st_accel_enqueue(device, &launch, &parameters, BATCH_WORK * ns / batch_ns / program->count, &uses);
+    }
+    st_accel_pool_give(device, scratch);
+    return status;
 }
 
 /* ---- waiting ---- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * accel_queue.h - the state of an accelerator: its queue of dispatches, its compiled kernels and its buffer pool.
+ * accel_queue.h - the state of an accelerator: its queue of dispatches and its buffer pool.
  *
  * Dispatches collect in a batch, which is submitted when it is full, when it has enough work, or when the host needs a result. A buffer
  * can go back to the pool while the batch still uses it, because later dispatches run later. An upload, however, bypasses the batch. So
@@ -10,14 +10,14 @@
 #define ST_PRIMITIVES_GPU_ACCEL_QUEUE_H
 
 #include "base/fail.h"
-#include "device/gpu_rules.h"
-#include "gpu/gpu_run.h"
-#include "gpu/kernel_dump.h"
-#include "gpu/launcher.h"
+#include "device/caps.h"
+#include "gpu/device/gpu_run.h"
+#include "gpu/fft/twiddle_cache.h"
+#include "gpu/text/kernel_dump.h"
 #include "primitives/gpu/accel_faults.h"
 #include "primitives/gpu/accel_kernel_text.h"
 
-enum { ST_BATCH_DISPATCHES = 64, ST_BATCHES_IN_FLIGHT = 3, ST_KERNEL_BUCKETS = 256, ST_SIZE_CLASSES = 256 };
+enum { ST_BATCH_DISPATCHES = 64, ST_BATCHES_IN_FLIGHT = 3, ST_SIZE_CLASSES = 256 };
 
 /* Bindings begin at multiples of this, which is the most that a device may require. It is also the size of the smallest buffer. */
 enum { ST_BINDING_ALIGNMENT = 256 };
@@ -25,14 +25,14 @@ enum { ST_BINDING_ALIGNMENT = 256 };
 /* The sizes of buffers and bindings are multiples of this, so that a kernel can read whole vectors at their ends. */
 enum { ST_VECTOR_BYTES = 16 };
 
-/* The uniform block, as in kernels/primitives/parameters.wgsl. Lists of 8 have a word per slot, and one more. */
+/* The uniform block, as in kernels/tensor/parameters.wgsl. Lists of 8 have a word per slot, and one more. */
 typedef struct st_accel_parameters {
     uint32_t count, groups_x, flags, two;
     uint32_t ends[4], counts[4], args[12];
     uint32_t first[8], upper[8], slowest[4][8], faster[ST_TENSOR_AXES - 1][8];
 } st_accel_parameters;
 
-_Static_assert(sizeof(st_accel_parameters) == ST_LAUNCH_PARAMETER_BYTES, "the launcher copies blocks of this size");
+_Static_assert(sizeof(st_accel_parameters) == ST_LAUNCH_PARAMETER_BYTES, "the driver copies blocks of this size");
 
 struct st_accel_buffer {
     void *handle;
@@ -51,11 +51,14 @@ struct st_accel_buffer {
     size_t pin; /* its position among the pins of `pinned_by` */
 };
 
-typedef struct st_accel_kernel {
-    st_accel_variant variant;
-    st_launch_kernel compiled;
-    struct st_accel_kernel *next;
-} st_accel_kernel;
+/* What a launch depends on. */
+typedef struct st_accel_uses {
+    int count, written; /* the buffers that it writes come first */
+    st_accel_buffer *buffers[ST_SLOTS];
+    st_gpu_tables *tables; /* of an FFT, or NULL; their cache may drop them, so whoever keeps the launch holds them */
+    uint32_t hazards;      /* ST_GPU_FLAG_*: once the driver shows one of these, other kernels must run */
+    bool is_job;           /* its parameters are st_accel_parameters, and not those of a selection or an FFT */
+} st_accel_uses;
 
 typedef void st_accel_converter(st_isa isa, int64_t count, st_dtype from_dtype, const void *from, st_dtype to_dtype, void *to);
 
@@ -68,8 +71,7 @@ struct st_accelerator {
     uint32_t forks;
     st_gpu_self *gpu;
     const st_gpu_calls *calls;
-    const st_launcher *launcher;
-    void *driver; /* the first argument of both */
+    void *driver; /* their first argument */
     st_gpu_opened opened;
     uint64_t binding_bytes; /* the most that a kernel addresses of one array */
     st_device_info info;
@@ -79,7 +81,6 @@ struct st_accelerator {
     pthread_mutex_t lock;          /* guards the rest */
     char broken[ST_MESSAGE_BYTES]; /* why queued work was lost; empty if none was */
     st_accel_counts counts;
-    st_accel_kernel *kernels[ST_KERNEL_BUCKETS];
     st_accel_buffer *idle[ST_SIZE_CLASSES];
     st_accel_buffer *allocated; /* the newest */
     st_fault_tracker tracker;
@@ -90,13 +91,10 @@ struct st_accelerator {
     st_gpu_ticket tickets[ST_BATCHES_IN_FLIGHT];
     st_launch launches[ST_BATCH_DISPATCHES];
     st_accel_parameters parameters[ST_BATCH_DISPATCHES];
+    st_gpu_tables *tables[ST_BATCH_DISPATCHES];
 };
 
 static inline int st_accel_is_simt(const st_device_info *info) { return st_gpu_is_simt(info->caps.backend); }
-
-static inline st_dumped_kernel st_accel_dumped(const st_accel_variant *variant) {
-    return (st_dumped_kernel){st_accel_kernel_name(variant), variant, sizeof *variant};
-}
 
 /* The dtype whose layout on the host is the layout of `dtype` on a device. */
 static inline st_dtype st_accel_stored_as(st_dtype dtype) { return st_tensor_dtype_size(dtype) < st_accel_size(dtype) ? ST_I32 : dtype; }
@@ -121,17 +119,18 @@ static inline st_status st_accel_unlock(st_accelerator *device, st_status status
 }
 
 /* Finds or compiles a kernel, which lives as long as the device. */
-st_status st_accel_kernel_for(st_accelerator *device, const st_accel_variant *variant, const st_launch_kernel **kernel);
+st_status st_accel_kernel_for(st_accelerator *device, const st_accel_variant *variant, const st_gpu_compiled **kernel);
 
-/* Moves the row kernels that `device` lacks there from a probe's accelerator, which is idle. */
-void st_accel_take_over_kernels(st_accelerator *device, st_accelerator *probe);
+/* Appends a dispatch. `work` is in multiply-adds. */
+st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work,
+                           const st_accel_uses *uses);
 
-/* Appends a dispatch. `buffers` are the `count` that it uses. */
-st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work, int count,
-                           st_accel_buffer *const *buffers);
+/* Appends the steps of a selection or an FFT, which are predicted to take so many nanoseconds. It adds their scratch to the arguments. */
+st_status st_accel_enqueue_program(st_accelerator *device, const st_gpu_program *program, st_gpu_bindings bindings, double ns,
+                                   st_accel_uses uses);
 
-/* Submits the program of a selection or an FFT at once, and fills in the binding of its scratch. In accel_select.c. */
-st_status st_accel_submit_program(st_accelerator *device, const st_gpu_program *program, st_gpu_bindings *bindings);
+/* Empties the open batch, after it was submitted or to drop it. */
+void st_accel_clear_batch(st_accelerator *device);
 
 /* Submits the open batch, if it has any dispatches. After ST_E_MEMORY, the batch is still open. */
 st_status st_accel_flush(st_accelerator *device);

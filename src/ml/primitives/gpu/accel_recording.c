@@ -11,18 +11,13 @@
 #include "primitives/gpu/accel_job.h"
 #include "tuner/hash_bytes.h"
 
-typedef struct bound_program {
-    st_gpu_bindings bindings;
-    st_gpu_program program;
-    st_gpu_tables *tables; /* a reference, or NULL */
-} bound_program;
-
 typedef struct step {
     st_launch launch;
     st_accel_parameters parameters; /* without the number of its check */
     double work;
     st_fault checks_for;
-    bound_program *bound; /* if not NULL, it replaces the other members */
+    uint32_t flags;        /* ST_JOB_*; 0 for a selection or an FFT */
+    st_gpu_tables *tables; /* a reference, or NULL */
 } step;
 
 enum { OWN, OLDER, CONSTANT };
@@ -37,7 +32,7 @@ struct st_recording {
     uint64_t number, hash;
     const char *obstacle; /* why it cannot be replayed, or NULL */
     int is_complete, has_dropout, checks_for[ST_FAULT_DRIVER];
-    uint32_t hazards; /* of all programs */
+    uint32_t hazards; /* of all steps */
     step *steps;
     pin *pins;
     size_t step_count, step_bytes, pin_count, pin_bytes;
@@ -122,48 +117,27 @@ static step *add_step(st_recording *recording) {
 }
 
 void st_recording_add_launch(st_recording *recording, const st_launch *launch, const st_accel_parameters *parameters, double work,
-                             int count, st_accel_buffer *const *buffers) {
+                             const st_accel_uses *uses) {
     step *made = add_step(recording);
     if (made == NULL) return;
-    *made = (step){.launch = *launch, .parameters = *parameters, .work = work};
-    if (parameters->flags & ST_JOB_CHECKS) {
+    *made = (step){
+        .launch = *launch, .parameters = *parameters, .work = work, .flags = uses->is_job ? parameters->flags : 0, .tables = uses->tables};
+    st_gpu_tables_hold(recording->device->gpu, uses->tables);
+    recording->hazards |= uses->hazards;
+    if (made->flags & ST_JOB_CHECKS) {
         made->checks_for = recording->device->tracker.checks[parameters->flags >> ST_JOB_CHECK_SHIFT].fault;
         made->parameters.flags &= (1u << ST_JOB_CHECK_SHIFT) - 1;
         recording->checks_for[made->checks_for] = 1;
     }
     st_accel_parameters hashed = made->parameters;
-    if (parameters->flags & ST_JOB_RANDOM) {
+    if (made->flags & ST_JOB_RANDOM) {
         hashed.args[0] = hashed.args[1] = 0;
         recording->has_dropout = 1;
     }
     uint64_t facts[3 + ST_LAUNCH_SPANS] = {(uintptr_t)launch->kernel, launch->groups[0], launch->groups[1]};
-    for (int i = 0; i < count; i++) {
-        facts[3 + i] = launch->spans[1 + i].offset;
-        note_use(recording, buffers[i], (uint32_t)i + 1 < launch->kernel->writable);
-    }
+    for (int i = 0; i < ST_LAUNCH_SPANS; i++) facts[3 + i] = launch->spans[i].offset;
+    for (int i = 0; i < uses->count; i++) note_use(recording, uses->buffers[i], i < uses->written);
     recording->hash = st_hash_bytes(st_hash_bytes(recording->hash, facts, sizeof facts), &hashed, sizeof hashed);
-}
-
-void st_recording_add_program(st_recording *recording, const st_gpu_program *program, const st_gpu_bindings *bindings,
-                              const st_program_needs *needs) {
-    step *made = add_step(recording);
-    if (made == NULL) return;
-    if ((made->bound = st_allocate(&recording->device->host, sizeof(bound_program))) == NULL) {
-        recording->obstacle = NO_MEMORY;
-        return;
-    }
-    made->bound->bindings = *bindings;
-    made->bound->program = *program;
-    made->bound->tables = needs->tables;
-    st_gpu_tables_hold(recording->device->gpu, needs->tables);
-    recording->hazards |= needs->hazards;
-    note_use(recording, needs->input, 0);
-    note_use(recording, needs->output, 1);
-
-    const uint64_t offset = bindings->span[ST_GPU_INPUT].offset;
-    const size_t bytes = needs->tables != NULL ? sizeof(st_gpu_transform_numbers) : sizeof(st_gpu_numbers);
-    recording->hash = st_hash_bytes(recording->hash, &offset, sizeof offset);
-    for (uint32_t i = 0; i < program->count; i++) recording->hash = st_hash_bytes(recording->hash, &program->steps[i].numbers, bytes);
 }
 
 /* ---- beginning and ending ---- */
@@ -199,8 +173,8 @@ static void release_device_objects(st_recording *recording) {
     for (uint32_t i = 0; i < device->queued; i++) device->launches[i].bindings = NULL; /* they may be this recording's */
     for (size_t i = 0; i < recording->step_count; i++) {
         const step *each = &recording->steps[i];
-        if (each->launch.bindings != NULL) device->launcher->unbind(device->driver, each->launch.bindings);
-        if (each->bound != NULL) st_gpu_tables_drop(device->gpu, each->bound->tables);
+        if (each->launch.bindings != NULL) device->calls->unbind(device->driver, each->launch.bindings);
+        st_gpu_tables_drop(device->gpu, each->tables);
     }
     device->calls->give(device->driver, recording->uniforms);
     for (size_t i = 0; i < recording->pin_count; i++) {
@@ -218,8 +192,6 @@ void st_recording_destroy(st_recording *recording) {
         release_device_objects(recording);
         pthread_mutex_unlock(&device->lock);
     }
-    for (size_t i = 0; i < recording->step_count; i++)
-        if (recording->steps[i].bound != NULL) st_release(&device->host, recording->steps[i].bound, sizeof(bound_program));
     st_release(&device->host, recording->steps, recording->step_bytes);
     st_release(&device->host, recording->pins, recording->pin_bytes);
     st_release(&device->host, recording, sizeof *recording);
@@ -240,7 +212,7 @@ static int is_outdated(const st_recording *recording) {
 static st_status bind_steps(st_recording *recording) {
     st_accelerator *device = recording->device;
     const size_t block = sizeof(st_accel_parameters), bytes = recording->step_count * block;
-    if (recording->uniforms != NULL || device->launcher->bind == NULL || bytes == 0) return ST_OK;
+    if (recording->uniforms != NULL || device->calls->bind == NULL || bytes == 0) return ST_OK;
     st_accel_parameters *all = st_allocate(&device->host, bytes);
     if (all == NULL) return st_fail(ST_E_MEMORY, "no memory for the parameters of a recording");
     for (size_t i = 0; i < recording->step_count; i++) all[i] = recording->steps[i].parameters;
@@ -249,8 +221,8 @@ static st_status bind_steps(st_recording *recording) {
     st_release(&device->host, all, bytes);
     for (size_t i = 0; i < recording->step_count && status == ST_OK; i++) {
         step *each = &recording->steps[i];
-        if (each->bound == NULL && !(each->parameters.flags & (ST_JOB_CHECKS | ST_JOB_RANDOM)))
-            status = device->launcher->bind(device->driver, &each->launch, (st_gpu_span){recording->uniforms->handle, i * block, block});
+        if (!(each->flags & (ST_JOB_CHECKS | ST_JOB_RANDOM)))
+            status = device->calls->bind(device->driver, &each->launch, (st_gpu_span){recording->uniforms->handle, i * block, block});
     }
     return status;
 }
@@ -277,18 +249,14 @@ static st_status track_faults(const st_recording *recording, uint32_t checks[ST_
 }
 
 static st_status replay_step(st_accelerator *device, const step *recorded, const uint32_t *checks, uint64_t shift) {
-    if (recorded->bound != NULL) {
-        const st_status status = st_accel_flush(device);
-        return status == ST_OK ? st_accel_submit_program(device, &recorded->bound->program, &recorded->bound->bindings) : status;
-    }
     st_accel_parameters parameters = recorded->parameters;
     parameters.flags |= checks[recorded->checks_for] << ST_JOB_CHECK_SHIFT;
-    if (parameters.flags & ST_JOB_RANDOM) {
+    if (recorded->flags & ST_JOB_RANDOM) {
         const uint64_t start = st_dropout_start(parameters.args[0] | (uint64_t)parameters.args[1] << 32, shift);
         parameters.args[0] = (uint32_t)start;
         parameters.args[1] = (uint32_t)(start >> 32);
     }
-    return st_accel_enqueue(device, &recorded->launch, &parameters, recorded->work, 0, NULL);
+    return st_accel_enqueue(device, &recorded->launch, &parameters, recorded->work, &(st_accel_uses){.tables = recorded->tables});
 }
 
 st_status st_recording_replay(st_recording *recording, uint64_t shift) {

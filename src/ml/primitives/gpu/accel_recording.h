@@ -13,25 +13,13 @@
 #ifndef ST_PRIMITIVES_GPU_ACCEL_RECORDING_H
 #define ST_PRIMITIVES_GPU_ACCEL_RECORDING_H
 
-#include "gpu/twiddle_cache.h"
 #include "primitives/gpu/accel_queue.h"
 
 /* The calling thread's recording, if it is on this device. Otherwise NULL, and a recording on another GPU is spoiled. */
 st_recording *st_recording_on(const st_accelerator *device);
 
-/* `buffers` are those of the launch's spans, after the faults. */
 void st_recording_add_launch(st_recording *recording, const st_launch *launch, const st_accel_parameters *parameters, double work,
-                             int count, st_accel_buffer *const *buffers);
-
-/* What a program of the engine relies on. */
-typedef struct st_program_needs {
-    st_accel_buffer *input, *output;
-    st_gpu_tables *tables; /* of an FFT, or NULL; the recording holds them, since their cache may drop them */
-    uint32_t hazards;      /* ST_GPU_FLAG_*: once the driver shows one of these, other kernels must run, and the recording is outdated */
-} st_program_needs;
-
-void st_recording_add_program(st_recording *recording, const st_gpu_program *program, const st_gpu_bindings *bindings,
-                              const st_program_needs *needs);
+                             const st_accel_uses *uses);
 
 /* The free list of the recording's own buffers of a size class. */
 st_accel_buffer **st_recording_idle(st_recording *recording, int32_t size_class);

@@ -9,7 +9,7 @@
 #include "base/hash64.h"
 #include "base/memory.h"
 #include "base/splitmix.h"
-#include "gpu/self_check.h"
+#include "gpu/check/self_check.h"
 #include "primitives/gpu/accel_queue.h"
 
 /* Longer rows get the same kernels as these. */
@@ -188,8 +188,6 @@ static st_status run_probe(st_gpu_self *gpu, const void *argument, char fault[ST
         if (status == ST_E_RANGE || (status == ST_OK && !is_right)) {
             snprintf(fault, ST_PROBE_FAULT_BYTES, "the rows kernel of tensors for %s", operations[t->variant->kind].name);
             status = ST_OK;
-        } else if (status == ST_OK) {
-            st_accel_take_over_kernels(call->device, t->device);
         }
         for (int slot = 0; slot < ST_SLOTS; slot++) st_accel_give(t->device, t->arrays[slot].buffer);
         t->device->client.close(&t->device->client);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * accel_rows.c - plans softmax, cross entropy and norms for kernels/primitives/rows.wgsl. The order of a sum depends only on the length
+ * accel_rows.c - plans softmax, cross entropy and norms for kernels/tensor/rows.wgsl. The order of a sum depends only on the length
  * of its row.
  */
 #include <math.h>

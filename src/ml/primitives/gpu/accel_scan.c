@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * accel_scan.c - plans kernels/primitives/scan.wgsl. A line that is longer than one piece is reduced and then scanned, so each element is
+ * accel_scan.c - plans kernels/tensor/scan.wgsl. A line that is longer than one piece is reduced and then scanned, so each element is
  * read twice and written once, in an order that depends only on shapes, strides and binding sizes:
  *
  *     1 2 3 | 4  5  6  | 7
