@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // transform_numbers.wgsl - the uniform block and the bindings of the FFT kernels. st_gpu_transform_numbers in
-// src/backends/gpu_plan/program.h has the same layout, and documents the fields.
+// src/backends/gpu_plan/gpu_program.h has the same layout, and documents the fields.
 
 struct Numbers {
     groups_x: u32,

@@ -16,7 +16,7 @@ static int write_file(const char *name, const char *ending, const char *text) {
 
 /* `slots` has a letter per slot: an f32 (f), bf16 (b) or i64 (i) input, upper case for an output, a number (n), a ramp (r), or a dot. */
 static int save(const char *name, st_accel_variant variant, const char *slots) {
-    static char wgsl[ST_ACCEL_TEXT_BYTES], translated[2 * ST_ACCEL_TEXT_BYTES];
+    static char wgsl[1 << 16], translated[1 << 17];
     st_accel_text text = {wgsl, sizeof wgsl, 0};
     size_t length;
     if (variant.type == 0) variant.type = ST_F32;

@@ -77,7 +77,8 @@ class DeviceCaps(ctypes.Structure):
     """st_device_caps"""
     _fields_ = [("struct_size", ctypes.c_uint32), ("backend", ctypes.c_int32), ("subgroup", ctypes.c_int32), ("lanes", ctypes.c_int32),
                 ("max_workgroup", ctypes.c_int32), ("compute_units", ctypes.c_int32), ("shared_mem", ctypes.c_int64),
-                ("l2_cache", ctypes.c_int64), ("l3_cache", ctypes.c_int64), ("bandwidth", ctypes.c_double)]
+                ("l2_cache", ctypes.c_int64), ("l3_cache", ctypes.c_int64), ("bandwidth", ctypes.c_double),
+                ("architecture", ctypes.c_int64)]
 
 
 class DeviceInfo(ctypes.Structure):

@@ -42,6 +42,7 @@ NOT_BOUND = {
     r"st_context_set_table|st_survey_make_table|st_table_(read_text|merge|count|at|unknown|report|json|header|check_install|add_installed|read_installed|remove_installed|installed_path)|st_choose(_midk)?":
         "looking at tables: the program's work; tune() writes and installs them",
     r"st_race|st_race_most_measurements": "st_tuner_measure runs the race of a cell",
+    r"st_kernel_case_at": "the cases of spiraltorch check",
     r"st_rank_candidates|st_set_buffer_poisoning": "trying other plans: st_tuner_measure does",
     r"st_plan_(explain|identity|families|rules_cost)|st_context_set_rules":
         "plans for other hardware and by rules that are tried: the program's work",

@@ -37,7 +37,7 @@ def test_the_search_finds(text):
 
 
 def test_the_table_and_the_manual_have_every_method():
-    table = (METHODS / "table.c").read_text(encoding="utf-8")
+    table = (METHODS / "method_table.c").read_text(encoding="utf-8")
     assert len(NAMES) > 10 and set(re.findall(r"st_gpu_method (\w+) = ", TEXT)) == set(re.findall(r"ROW\((\w+)\)", table))
     page = (ROOT / "docs/tuning/kernel-configuration.md").read_text(encoding="utf-8")
     assert [name for name in NAMES if f"`{name}`" not in page] == []

@@ -3,7 +3,7 @@
 #ifndef ST_TEST_WGSL_TEXTS_H
 #define ST_TEST_WGSL_TEXTS_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 
 typedef struct st_twin_field {
     const char *name, *type; /* as in WGSL */

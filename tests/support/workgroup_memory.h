@@ -3,7 +3,7 @@
 #ifndef ST_TEST_WORKGROUP_MEMORY_H
 #define ST_TEST_WORKGROUP_MEMORY_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 
 /* The bytes of all workgroup variables in a variant's text, each from a multiple of 16 on. */
 uint32_t st_declared_bytes(const char *text, const st_gpu_variant *variant);

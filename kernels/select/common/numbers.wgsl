@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
-// numbers.wgsl - the uniform block and the bindings of the selection kernels. st_gpu_numbers in src/backends/gpu_plan/program.h has the same
+// numbers.wgsl - the uniform block and the bindings of the selection kernels. st_gpu_numbers in src/backends/gpu_plan/gpu_program.h has the same
 // layout, and documents the fields.
 
 struct Numbers {

@@ -10,7 +10,7 @@
 // Each piece overwrites counts of its own, so what scratch held before does not matter.
 
 // The words of scratch for each piece's results: two counts, the upper bound (three words), and with QUANTILES the number of NaNs and the
-// first NaN column. Must agree with piece_counts in filter.c.
+// first NaN column. Must agree with piece_counts in shared_filter.c.
 const PIECE_COUNTS = select(5u, 7u, QUANTILES);
 
 // Returns log2 of P, the number of pieces per row. It is a uniform: P varies with the batch size, and a constant would need a recompilation

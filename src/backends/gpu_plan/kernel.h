@@ -3,7 +3,7 @@
 #ifndef ST_GPU_PLAN_KERNEL_H
 #define ST_GPU_PLAN_KERNEL_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 
 /* The bindings of group 0: how many there are, which is the uniform block, and a bit for each that is written. */
 typedef struct st_gpu_signature {
@@ -17,7 +17,7 @@ typedef struct st_gpu_text {
     const st_gpu_variant *variant;
     st_status status;           /* of the first error */
     const char *name, *suffix;  /* for messages and profilers; at first the kernel's name and "" */
-    st_gpu_signature signature; /* at first that of program.h */
+    st_gpu_signature signature; /* at first that of gpu_program.h */
 } st_gpu_text;
 
 struct st_gpu_kernel {

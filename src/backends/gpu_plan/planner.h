@@ -26,7 +26,7 @@ int32_t st_gpu_candidates(const st_rank_request *request, const st_device_caps *
 /* Sets *choice to the default, which is used when there are no measurements. It is valid and normalized. */
 void st_gpu_fallback(const st_rank_request *request, const st_device_caps *caps, st_choice *choice);
 
-/* The name of what runs, such as "wgpu/shared_filter" or "cuda/radix_2pass". */
+/* The name of what runs: the backend's, a slash and the method's, with "_2pass" if rows are split. */
 void st_gpu_describe(const st_rank_request *request, const st_choice *choice, const st_device_caps *caps, char name[64]);
 
 /* Predicted nanoseconds. Any Choice with positive sizes is priced, also one that is not normalized. */

@@ -171,7 +171,7 @@ static void decide_algorithm(st_prepared *prepared, double given, int32_t line) 
     } pairs[] = {{1, ST_MK_SHARED, ST_MKD_HEAP},     {1, ST_MK_WARP, ST_MKD_WARP_HEAP}, {2, ST_MK_BITONIC, ST_MKD_BITONIC},
                  {2, ST_MK_WARP, ST_MKD_WARP_BITONIC}, {3, ST_MK_SHARED, ST_MKD_KWAY}};
     const st_spiralk_hard mk = prepared->hard[ST_FIELD_MK], mkd = prepared->hard[ST_FIELD_MKD];
-    const int mkd_is_open = mkd.line == 0 || mkd.value == ST_MKD_AUTO;
+    const int mkd_is_open = mkd.line == 0 || mkd.value == ST_MKD_AUTO || mkd.value == ST_MKD_PORTABLE;
     for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
         const int agrees = (mk.line == 0 || mk.value == pairs[i].mk) && (mkd_is_open || mkd.value == pairs[i].mkd);
         if (given != pairs[i].algorithm || !agrees) continue;

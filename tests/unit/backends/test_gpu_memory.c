@@ -9,9 +9,9 @@
 #include <cmocka.h>
 
 #include "device/caps.h"
+#include "gpu_plan/gpu_program.h"
 #include "gpu_plan/kernel.h"
 #include "gpu_plan/planner.h"
-#include "gpu_plan/program.h"
 #include "kernel_names.h"
 #include "rank/request.h"
 #include "spiraltorch/spiraltorch.h"

@@ -19,7 +19,7 @@
 #include "gpu/select/merge_program.h"
 #include "gpu/view/view_program.h"
 #include "gpu_plan/kernel.h"
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 #include "device/caps.h"
 #include "device/choice_fields.h"
 #include "gpu_plan/planner.h"

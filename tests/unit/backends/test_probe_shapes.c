@@ -148,6 +148,7 @@ static void test_probes_run_the_kernels_of_random_plans(void **state) {
         const int32_t count = st_gpu_candidates(&plan->request, &plan->caps, choices, MAX_CHOICES);
         plan->choice = choices[below(count < MAX_CHOICES ? count : MAX_CHOICES)];
         if (below(4) == 0) plan->choice.use_2ce = !plan->choice.use_2ce;
+        if (below(4) == 0) plan->choice.mkd = ST_MKD_PORTABLE;
         plan->choice = st_gpu_fit_to(plan, &opened.limits, selection.avoided);
         const st_gpu_windows windows = {3, {0, request.lo, request.lo / 2}};
         const int may_share = plan->choice.mk == ST_MK_RADIX && plan->choice.use_2ce && request.kind == ST_WINDOW;

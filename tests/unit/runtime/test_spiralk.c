@@ -140,6 +140,7 @@ static void test_the_older_algorithm(void **state) {
         const char *text;
         int32_t mk, mkd; /* -1: not decided */
     } cases[] = {
+        {"algo: 2; mkd: portable", 0, 7},
         {"algo: 0", -1, -1},          {"algo: 1", 1, 1},           {"algo: 2", 0, 3},
         {"algo: 3", 1, 2},            {"algo: 1; mk: 2", 2, 4},    {"mk: 2; algo: 2", 2, 5},
         {"mk: 0; algo: 1", 0, -1},    {"mkd: 4; algo: 1", 2, 4},   {"mk: 2; mkd: 5; algo: 1", 2, 5},

@@ -188,7 +188,7 @@ static const struct refusal {
     {"[{\"sg\":\"yes\"}]", 1, 0, "sg", "true or false"},
     {"[{\"sg\":2}]", 1, 0, "sg", "from 0 to 1"},
     {WITH("\"use_2ce\":null"), 2, 0, "use_2ce", "null"},
-    {WITH("\"mkd\":7"), 2, 0, "mkd", "from 0 to 6"},
+    {WITH("\"mkd\":8"), 2, 0, "mkd", "from 0 to 7"},
     {WITH("\"tile\":-64"), 2, 0, "tile", "-64"},
     {WITH("\"radix\":[4]"), 2, 0, "radix", "array"},
     {WITH("\"kind\":\"top\""), 2, 0, "kind", "topk"},

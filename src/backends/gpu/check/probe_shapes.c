@@ -58,6 +58,7 @@ static st_probe_shape shape_for(const st_probed_selection *real, const st_gpu_me
     request->nan_rule = ST_NAN_LAST;
     request->threads = 1;
     st_gpu_choose_probe(method, probe, &shape.plan.choice);
+    if (real->plan.choice.mkd == ST_MKD_PORTABLE) shape.plan.choice.mkd = ST_MKD_PORTABLE;
     shape.plan.hands_over = 0;
     shape.plan.choice = st_gpu_fit_to(&shape.plan, &real->opened->limits, real->avoided);
     return shape;

@@ -49,7 +49,7 @@ typedef struct st_gpu_timer {
 } st_gpu_timer;
 
 /*
- * Spans indexed by binding number (ST_GPU_* in gpu_plan/program.h). The driver supplies NUMBERS. For input, values and indices, each step
+ * Spans indexed by binding number (ST_GPU_* in gpu_program.h). The driver supplies NUMBERS. For input, values and indices, each step
  * binds its own slice, relative to the span's offset. Other spans are bound whole. A writable buffer (values, indices, scratch, state) must
  * not appear in a second binding.
  */

@@ -8,7 +8,7 @@
 #ifndef ST_GPU_FFT_PROGRAM_H
 #define ST_GPU_FFT_PROGRAM_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 #include "spiraltorch/fft.h"
 
 /* The source and the sink of a variant: which array. */

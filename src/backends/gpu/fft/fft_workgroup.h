@@ -3,7 +3,7 @@
 #ifndef ST_GPU_FFT_WORKGROUP_H
 #define ST_GPU_FFT_WORKGROUP_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 #include "spiraltorch/choice.h"
 
 typedef struct st_gpu_team {

@@ -6,7 +6,7 @@
 #ifndef ST_GPU_QUANTILE_PROGRAM_H
 #define ST_GPU_QUANTILE_PROGRAM_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 #include "spiraltorch/quantile.h"
 
 /* A validated request with at least one row and one quantile, and the selections that it needs. */

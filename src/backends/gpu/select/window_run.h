@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 #include "spiraltorch/backend.h"
 
 /* The window that is nearest to the middle of a row. It is the hardest to select, so its plan serves them all. */

@@ -3,7 +3,7 @@
 #ifndef ST_GPU_VIEW_PROGRAM_H
 #define ST_GPU_VIEW_PROGRAM_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 #include "spiraltorch/view.h"
 
 /*

@@ -84,6 +84,9 @@ static void fit_tiles(const st_rank_request *request, const st_device_caps *caps
         st_change_field(choice, fields[i], st_power_at_most(st_clamp(value, ST_LEAST_TILE, most)), changes,
                         "a tile is a power of two from %d to %d here", ST_LEAST_TILE, most);
     }
+}
+
+static void fit_chunk(const st_rank_request *request, st_choice *choice, st_changes *changes) {
     if (choice->ch >= request->cols && choice->ch > 0)
         st_change_field(choice, ST_FIELD_CH, 0, changes, "a chunk of %d columns is the whole row", choice->ch);
     else if (choice->ch > 0 && choice->ch < ST_LEAST_TILE)
@@ -94,6 +97,7 @@ static void fit_tiles(const st_rank_request *request, const st_device_caps *caps
 void st_gpu_selection_normalise(const st_rank_request *request, const st_device_caps *caps, st_choice *choice, st_changes *changes) {
     fit_family(request, caps, choice, changes);
     fit_workgroup(request, caps, choice, changes);
+    fit_chunk(request, choice, changes); /* which method runs may depend on it */
     fit_memory(request, caps, choice, changes);
     fit_queue(request, caps, choice, changes);
     fit_tiles(request, caps, choice, changes);

@@ -328,6 +328,7 @@ static const st_gpu_probe_shape probes[] = {
     {"topk/radix-2pass", ST_BOTTOMK, 4, 20011, 50, .flags = ST_CASE_DEFAULT | ST_PROBE_TWO_PASSES},
     {"topk/radix-unsorted", ST_TOPK, 8, 5003, 1000, .flags = ST_CASE_DEFAULT | ST_PROBE_UNSORTED},
     {"topk/radix-wide", ST_TOPK, 4, 40009, 9001, .flags = ST_CASE_DEFAULT | ST_PROBE_TWO_PASSES},
+    {"topk/radix-room", ST_TOPK, 4, 5003, 4096, .flags = ST_PROBE_GPU_ONLY},
     {"median/radix", ST_MIDK, 8, 5003, 2, .flags = ST_CASE_DEFAULT},
     {"median/radix-wide", ST_MIDK, 4, 40009, 1, .flags = ST_CASE_DEFAULT | ST_CASE_ALL_DTYPES | ST_PROBE_TWO_PASSES},
     {"sort/radix", ST_TOPK, 4, 9001, 9001, .flags = ST_CASE_DEFAULT | ST_CASE_ALL_DTYPES},

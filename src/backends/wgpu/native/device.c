@@ -245,7 +245,6 @@ static void note_limits(st_wgpu_device *device) {
     WGPULimits has = WGPU_LIMITS_INIT;
     opened->call->DeviceGetLimits(opened->device, &has);
     opened->buffer_bytes = has.maxBufferSize & ~(uint64_t)3;
-    opened->uniform_alignment = has.minUniformBufferOffsetAlignment;
     const uint64_t binding = has.maxStorageBufferBindingSize < has.maxBufferSize ? has.maxStorageBufferBindingSize : has.maxBufferSize;
 #ifdef __APPLE__ /* also an application's own device; see describe in adapters.c */
     if (has.maxComputeInvocationsPerWorkgroup > 256) has.maxComputeInvocationsPerWorkgroup = 256;
@@ -341,6 +340,7 @@ void st_wgpu_device_close(st_wgpu_device *device) {
     const st_wgpu_table *call = &connection->library.call;
     if (st_wgpu_is_left_behind(connection)) {
         st_wgpu_receipts_close(device);
+        st_gpu_kernels_clear(&device->kernels, NULL);
         st_gpu_pool_close(&device->pool);
         st_release(&host, device, sizeof *device);
         st_wgpu_connection_drop(connection);

@@ -9,7 +9,7 @@
 #ifndef ST_BACKENDS_WGPU_NATIVE_DEVICE_H
 #define ST_BACKENDS_WGPU_NATIVE_DEVICE_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 #include "wgpu/adapters.h"
 #include "wgpu/native/library.h"
 
@@ -21,7 +21,6 @@ typedef struct st_wgpu_opened {
     WGPUQueue queue;
     st_gpu_limits limits;      /* lanes: measured, 0 where they are not one number or subgroups are refused */
     uint64_t buffer_bytes;      /* largest buffer */
-    uint32_t uniform_alignment; /* of uniform bindings' offsets, in bytes */
 } st_wgpu_opened;
 
 /*

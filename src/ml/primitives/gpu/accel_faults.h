@@ -19,7 +19,7 @@
 #ifndef ST_PRIMITIVES_GPU_ACCEL_FAULTS_H
 #define ST_PRIMITIVES_GPU_ACCEL_FAULTS_H
 
-#include "gpu_plan/program.h"
+#include "gpu_plan/gpu_program.h"
 
 /* A call that would need one more check waits first. Errors that are due to more threads than ST_DUE_THREADS replace the oldest. */
 enum { ST_CHECK_WORDS = 8, ST_CHECKS = 32 * ST_CHECK_WORDS, ST_DUE_THREADS = 64 };

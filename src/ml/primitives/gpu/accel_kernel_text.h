@@ -52,8 +52,6 @@ typedef struct st_accel_text {
     size_t capacity, length;
 } st_accel_text;
 
-enum { ST_ACCEL_TEXT_BYTES = 1 << 16 };
-
 void st_accel_text_append(st_accel_text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /*

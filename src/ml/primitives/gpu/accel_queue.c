@@ -93,7 +93,7 @@ static st_status submit(st_accelerator *device, const st_gpu_span *span, void *r
 
 st_status st_accel_flush(st_accelerator *device) { return device->queued > 0 ? submit(device, NULL, NULL) : ST_OK; }
 
-/* A full batch is submitted before the next dispatch, not after its last one, so that a call that fails has queued nothing. */
+/* A full batch is submitted before the next dispatch, not after its last one, so that a dispatch that fails is not queued. */
 st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work,
                            const st_accel_uses *uses) {
     if (device->queued == ST_BATCH_DISPATCHES || device->work + work > BATCH_WORK) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * filter.c - one sweep lists what is within a sample's bounds, and that is sorted by buckets (sampled_window.wgsl). It has three programs:
+ * shared_filter.c - one sweep lists what is within a sample's bounds, and that is sorted by buckets (sampled_window.wgsl). It has three
+ * programs:
  *
  *   - one dispatch, with a workgroup for each row;
  *   - two, whose pieces share a sample of the row and only list candidates, which the second one sorts (piece_lists.wgsl);
@@ -328,6 +329,7 @@ static const st_gpu_probe_shape probes[] = {
     {"topk/filter", ST_TOPK, 8, 5003, 100, .flags = ST_CASE_DEFAULT | ST_CASE_ALL_DTYPES},
     {"topk/filter-2pass", ST_BOTTOMK, 8, 20011, 33, .flags = ST_CASE_DEFAULT | ST_CASE_ALL_DTYPES | ST_PROBE_TWO_PASSES},
     {"topk/filter-merged", ST_TOPK, 8, 20011, 33, .flags = ST_PROBE_TWO_PASSES | ST_PROBE_LONG_PIECES | ST_PROBE_GPU_ONLY},
+    {"topk/filter-merged-short", ST_TOPK, 8, 1201, 33, .flags = ST_PROBE_TWO_PASSES | ST_PROBE_GPU_ONLY},
     {"topk/filter-unsorted", ST_TOPK, 8, 20011, 2048, .flags = ST_CASE_DEFAULT | ST_PROBE_UNSORTED},
     {"topk/filter-limits", ST_TOPK, ST_GPU_LIMIT_ROWS, ST_GPU_LIMIT_COLS, ST_GPU_LIMIT_K, .flags = ST_CASE_DEFAULT | ST_PROBE_GPU_ONLY,
      .fill = st_gpu_fill_list_limits},

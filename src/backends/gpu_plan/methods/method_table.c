@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* table.c - the methods by which GPUs select, and which of them runs a call. */
+/* method_table.c - the methods by which GPUs select, and which of them runs a call. */
 #include "base/fail.h"
 #include "base/fp_env.h"
 #include "base/struct_size.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* network.c - a thread sorts a short row in its registers, with a sorting network. */
+/* sorting_network.c - a thread sorts a short row in its registers, with a sorting network. */
 #include <stdlib.h>
 
 #include "gpu_plan/methods/methods.h"

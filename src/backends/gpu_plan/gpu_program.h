@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /*
- * program.h - what one execution on a GPU records: dispatches in order, each with its kernel and its numbers.
+ * gpu_program.h - what one execution on a GPU records: dispatches in order, each with its kernel and its numbers.
  *
  * A program is made from a request, a Choice and the device's limits without a device at hand, so it can be read, counted
  * and tested anywhere.
  */
-#ifndef ST_GPU_PLAN_PROGRAM_H
-#define ST_GPU_PLAN_PROGRAM_H
+#ifndef ST_GPU_PLAN_GPU_PROGRAM_H
+#define ST_GPU_PLAN_GPU_PROGRAM_H
 
 #include <stddef.h>
 #include <stdint.h>
