@@ -43,7 +43,7 @@ static st_device_counts run_within(st_gpu_opened limits, int64_t rows, int64_t l
     OK(st_tape_counts(tape, st_accel_info(gpu)->id, &after));
     assert_as_on_cpu(tape, spectra, rows, length);
     st_tape_destroy(tape);
-    return (st_device_counts){.submissions = after.submissions - before.submissions, .fallbacks = after.fallbacks - before.fallbacks};
+    return (st_device_counts){.dispatches = after.dispatches - before.dispatches, .fallbacks = after.fallbacks - before.fallbacks};
 }
 
 static void test_a_batch_beyond_a_binding_is_split(void **state) {
@@ -51,7 +51,7 @@ static void test_a_batch_beyond_a_binding_is_split(void **state) {
     st_gpu_opened limits = gpu->opened;
     limits.limits.binding_bytes = 4096;
     const st_device_counts cost = run_within(limits, 37, 64);
-    assert_true(cost.submissions >= 3 && cost.fallbacks == 0);
+    assert_true(cost.dispatches >= 3 && cost.fallbacks == 0);
 }
 
 static void test_a_line_beyond_a_binding_falls_back(void **state) {
@@ -68,19 +68,27 @@ static void test_a_spectrum_beyond_a_buffer_falls_back(void **state) {
     assert_int_equal(run_within(limits, 16, 64).fallbacks, 1);
 }
 
+enum { LONG_LINE = 1 << 16 }; /* which takes several passes */
 static const st_gpu_calls *driver_calls;
+static int large_buffers_left;
 
 static st_status take_no_storage(void *driver, int32_t use, uint64_t bytes, st_gpu_buffer **buffer) {
     if (use == ST_GPU_USE_STORAGE) return st_fail(ST_E_MEMORY, "the device is full");
     return driver_calls->take(driver, use, bytes, buffer);
 }
 
-/* Counts the fallbacks of a transform while one user of the driver's pool gets no storage buffer from it. */
+static st_status make_nothing_large(void *driver, uint64_t bytes, void **handle) {
+    return bytes >= LONG_LINE * sizeof(float) && --large_buffers_left < 0 ? st_fail(ST_E_MEMORY, "the device is full")
+                                                                          : driver_calls->make(driver, bytes, handle);
+}
+
+/* Counts the fallbacks of a transform while one user of the driver gets no storage buffer from its pool, and few large ones. */
 static int64_t fallbacks_without_storage(const st_gpu_calls **user, int64_t length) {
     static st_gpu_calls full; /* it stays in use if an assertion fails */
     driver_calls = *user;
     full = *driver_calls;
     full.take = take_no_storage;
+    full.make = make_nothing_large;
 
     *user = &full;
     const st_device_counts cost = run_within(gpu->opened, 1, length);
@@ -97,8 +105,10 @@ static void test_a_transform_without_memory_for_its_tables_falls_back(void **sta
 
 static void test_a_transform_without_memory_for_its_scratch_falls_back(void **state) {
     (void)state;
-    enum { LENGTH = 1 << 16 }; /* which takes several passes */
-    assert_int_equal(fallbacks_without_storage(&gpu->calls, LENGTH), 1);
+    OK(st_accel_trim(gpu));
+    large_buffers_left = 2; /* the input and the output */
+    assert_int_equal(fallbacks_without_storage(&gpu->calls, LONG_LINE), 1);
+    assert_true(large_buffers_left < 0);
 }
 
 static void test_a_recording_holds_its_tables(void **state) {
@@ -111,10 +121,11 @@ static void test_a_recording_holds_its_tables(void **state) {
     const st_value *spectra = spectra_of(x, 2, 64);
     OK(st_recording_end(recording, NULL));
 
+    OK(st_accel_finish(gpu));                 /* the open batch holds them too */
     st_gpu_tables *tables = gpu->gpu->tables; /* the most recently used */
     st_gpu_tables_hold(gpu->gpu, tables);
     st_gpu_tables_close(gpu->gpu);
-    assert_int_equal(tables->users, 2);
+    assert_true(tables->users > 1);
     OK(st_recording_replay(recording, 0));
     assert_as_on_cpu(tape, spectra, 2, 64);
 

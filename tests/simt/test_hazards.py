@@ -145,8 +145,8 @@ def test_an_index_just_beyond_an_array_is_reported(tmp_path) -> None:
     assert "beyond an array's end (rows.wgsl:" in log
 
 
-@pytest.mark.parametrize("case, file, word", [("topk/filter/f32", "wgsl/locate.wgsl", "return live;"),
-                                              ("norm/rms", "primitives/rows.wgsl", "return total;")])
+@pytest.mark.parametrize("case, file, word", [("topk/filter/f32", "select/filter/locate.wgsl", "return live;"),
+                                              ("norm/rms", "tensor/rows.wgsl", "return total;")])
 def test_a_compiler_error_names_the_file_and_its_line(tmp_path, case: str, file: str, word: str) -> None:
     """The first line follows templates in its function."""
     compiler = edit_before_compiling(tmp_path, word, "return typo;")

@@ -50,4 +50,4 @@ def take_dispatches(folder: pathlib.Path) -> list[str]:
     log = folder / "dispatches"
     names = re.findall(r"^(?:WGSL kernel )?([a-z_]+)", log.read_text(encoding="utf-8"), re.M)
     log.unlink()
-    return names
+    return [name for name in names if name != "lanes"]

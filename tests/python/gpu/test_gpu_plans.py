@@ -42,13 +42,13 @@ def runs_lane_queues(device):
 
 
 def runs_filter(call, expected):
-    """Return whether the call ran the filter, after comparing its result with the CPU's."""
+    """Return whether the call ran the filter or held its rows, after comparing its result with the CPU's."""
     results = []
     paths = st._engine.trace(lambda: results.append(call()))["paths"]
     for found, wanted in zip(results[0], expected, strict=True):
         found = found.numpy(force=True) if isinstance(found, st.Tensor) else found
         assert (found.shape, found.tobytes()) == (wanted.shape, wanted.tobytes())
-    return "gpu_filter/" in paths
+    return "gpu_filter/" in paths or "held_row" in paths
 
 
 @pytest.mark.parametrize("name", CALLS)

@@ -24,7 +24,6 @@ void st_gpu_kernels_clear(st_gpu_kernels *kernels, void (*unload)(void *device, 
             st_release(&kernels->host, kernel, sizeof *kernel);
         }
     kernels->evictable = 0;
-    kernels->kept = 0;
 }
 
 void st_gpu_kernels_close(st_gpu_kernels *kernels) {
@@ -101,11 +100,8 @@ st_status st_gpu_kernel_take(st_gpu_kernels *kernels, const st_gpu_variant *vari
         } else if (!found->is_ready) {
             pthread_cond_wait(&kernels->compiled, &kernels->lock); /* the other thread may fail, and remove the entry */
         } else {
-            if (keep && !found->is_kept) {
-                found->is_kept = true;
-                kernels->evictable--;
-                kernels->kept++;
-            }
+            kernels->evictable -= keep && !found->is_kept;
+            found->is_kept |= keep;
             found->users += !keep;
             found->asked = ++kernels->clock;
             *kernel = found;

@@ -16,6 +16,7 @@ typedef struct st_gpu_compiled {
     const char *name; /* static */
     st_gpu_signature signature;
     void *handles[2]; /* the driver's */
+    bool is_counted;  /* by the queue of the user's tensors, whose lock guards it */
     /* The rest is private to the cache. */
     struct st_gpu_compiled *next;
     bool is_ready, is_kept;
@@ -36,7 +37,7 @@ typedef struct st_gpu_kernels {
     pthread_mutex_t lock; /* is not held while a kernel compiles */
     pthread_cond_t compiled;
     uint64_t clock;
-    _Atomic uint64_t compilations, kept;
+    _Atomic uint64_t compilations;
     int32_t evictable;
     st_gpu_compiled *buckets[ST_GPU_KERNEL_BUCKETS];
 } st_gpu_kernels;

@@ -37,7 +37,10 @@ static double estimate(const st_gpu_call *call) {
 /* Staging such rows would leave shared memory for too few threads. */
 static st_status compose(st_gpu_composer *composer) { return st_gpu_add_thread_per_row(composer, &kernel, COLS_STEP, false); }
 
-static const st_gpu_probe_shape probes[] = {{"median/bisection", ST_MIDK, 301, 99, 2, .flags = ST_CASE_DEFAULT}, {}};
+static const st_gpu_probe_shape probes[] = {
+    {"median/bisection", ST_MIDK, 301, 99, 2, .flags = ST_CASE_DEFAULT},
+    {"median/bisection-unsorted", ST_MIDK, 301, 99, 1, .flags = ST_PROBE_UNSORTED | ST_PROBE_GPU_ONLY},
+    {}};
 
 const st_gpu_method st_gpu_bisection_method = {
     .name = "bisection",

@@ -113,6 +113,5 @@ void st_accel_count(st_accelerator *device, st_accel_counts *counts) {
     const int is_own = device->forks == st_forks();
     if (is_own) pthread_mutex_lock(&device->lock);
     *counts = device->counts;
-    counts->kernels = device->calls->kernels(device->driver)->kept;
     if (is_own) pthread_mutex_unlock(&device->lock);
 }

@@ -38,13 +38,22 @@ static void put_job(st_gpu_text *text) {
     text->length = wgsl.length;
 }
 
+/* A self-check has a queue of its own, which shares the cache. Its kernels count only once the user's tensors run them. */
+static st_status keep_kernel(st_accelerator *device, const st_gpu_variant *variant, st_gpu_compiled **kernel) {
+    const st_status status = st_gpu_kernel_take(device->calls->kernels(device->driver), variant, true, kernel);
+    if (status != ST_OK || atomic_load(&device->gpu->tensors) != &device->client) return status;
+    device->counts.kernels += !(*kernel)->is_counted;
+    (*kernel)->is_counted = true;
+    return ST_OK;
+}
+
 st_status st_accel_kernel_for(st_accelerator *device, const st_accel_variant *variant, const st_gpu_compiled **kernel) {
     static const st_gpu_kernel job = {.name = "tensors", .write = put_job};
     st_gpu_variant key = {.kernel = &job, .workgroup = variant->threads};
     st_gpu_compiled *found = NULL;
     ST_GPU_SET_OWN(&key, *variant);
     st_status status = st_accel_self_check(device, variant);
-    if (status == ST_OK) status = st_gpu_kernel_take(device->calls->kernels(device->driver), &key, true, &found);
+    if (status == ST_OK) status = keep_kernel(device, &key, &found);
     *kernel = found;
     return status;
 }
@@ -118,8 +127,7 @@ st_status st_accel_enqueue_program(st_accelerator *device, const st_gpu_program 
     st_gpu_compiled *kernels[ST_GPU_MOST_STEPS];
     st_accel_buffer *scratch = NULL;
     st_status status = ST_OK;
-    for (uint32_t i = 0; i < program->count && status == ST_OK; i++)
-        status = st_gpu_kernel_take(device->calls->kernels(device->driver), &program->steps[i].variant, true, &kernels[i]);
+    for (uint32_t i = 0; i < program->count && status == ST_OK; i++) status = keep_kernel(device, &program->steps[i].variant, &kernels[i]);
     if (status == ST_OK && program->scratch_bytes > 0)
         status = st_accel_pool_take(device, ST_I32, (int64_t)program->scratch_bytes / 4, 0, &scratch);
     if (scratch != NULL) {
