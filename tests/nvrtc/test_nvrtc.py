@@ -19,7 +19,7 @@ def texts(tmp_path_factory):
 
 
 def test_short_rows_by_hand(compiler, texts):
-    text = next(path for path in texts if path.stem.endswith("warp_row-32-hand")).read_text(encoding="utf-8")
+    text = next(path for path in texts if "warp_row" in path.stem).read_text(encoding="utf-8")
     kernel = compiler.compile(text, "sm_90")
     assert kernel.spilled == 0 and kernel.registers <= compile_kernels.MOST_REGISTERS, kernel.log
 
@@ -68,7 +68,7 @@ def test_medians_and_sorts_do_not_spill(compiler, kinds, name):
 
 def test_pascal(older_compiler, texts):
     """The compiler takes __grid_constant__ from Volta on."""
-    path = next(path for path in texts if path.stem.endswith("warp_row-32-hand"))
+    path = next(path for path in texts if "warp_row" in path.stem)
     assert older_compiler.compile(path.read_text(encoding="utf-8"), "sm_61").registers <= compile_kernels.MOST_REGISTERS
 
 

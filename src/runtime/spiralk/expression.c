@@ -144,8 +144,8 @@ static st_status refuse_name(st_parser *parser) {
     if (near != NULL)
         return st_parser_refuse(parser, token.start, operand_words, near, "unknown name '%.*s'; did you mean '%s'?", shown,
                                 name, near);
-    return st_parser_refuse(parser, token.start, operand_words, NULL, "unknown name '%.*s'; expected %s", shown, name,
-                            operand_words);
+    return st_parser_refuse(parser, token.start, operand_words, NULL, "unknown name '%.*s'; expected %s%s", shown, name,
+                            names != NULL ? "a number, an expression, or one of " : "", names != NULL ? names : operand_words);
 }
 
 /* ---- fields, calls ---- */

@@ -169,3 +169,11 @@ def test_the_original_example_runs_the_filter(device, use_rules, rules):
     else:
         assert ran_filter
         assert (plan.choice["mkd"] == 1) == ("mkd heap hands over to the filter" in str(plan)) == bool(rules)
+
+
+@pytest.mark.parametrize("is_tensor", [False, True])
+def test_a_trace_names_the_method_that_ran_on_strided_rows(device, use_rules, is_tensor):
+    use_rules("mk: radix; u2: 0")
+    x = data(200, 3)
+    trace = st.explain(st.tensor(x).to(device) if is_tensor else x, 5, dim=0, device=None if is_tensor else device, run=True).trace
+    assert trace["kernel"].partition("/")[2] in trace["paths"].split()

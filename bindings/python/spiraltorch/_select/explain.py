@@ -147,7 +147,7 @@ def _say_options(found: dict[str, Any], facts: dict[str, Any], nan: str) -> Iter
 
 def _say_trace(trace: dict[str, Any], device: str) -> str:
     if trace["kernel"] is None and device != "cpu":
-        return f"on {device}; only CPU kernels are traced"
+        return f"on {device}, without a planned kernel"
     if trace["kernel"] is None:
         return "no planned CPU kernel: the result is empty, or x has chunks or nulls and is read as a stream"
     if trace["switched_rows"] == 0:

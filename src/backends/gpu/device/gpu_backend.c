@@ -7,6 +7,8 @@
 #include "device/registry.h"
 #include "gpu/check/self_check.h"
 #include "gpu/fft/twiddle_cache.h"
+#include "gpu_plan/planner.h"
+#include "rank/tracing.h"
 
 static uint64_t gpu_kernel_hash(void *self) { return ((const st_gpu_self *)self)->kernel_hash; }
 
@@ -31,6 +33,11 @@ static st_status gpu_device(void *self, st_device_info *info) {
 
 static st_status gpu_run(void *self, const st_plan *plan, const st_rank_buffers *buffers, const st_backend_services *services) {
     (void)services;
+    if (st_current_trace() != NULL) {
+        st_rank_request gathered = plan->request; /* as the rows are on the device */
+        gathered.col_stride = 1;
+        st_gpu_describe(&gathered, &plan->choice, &plan->caps, st_current_trace()->kernel);
+    }
     return st_gpu_run_with(self, plan, NULL, buffers);
 }
 
