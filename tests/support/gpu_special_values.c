@@ -56,8 +56,7 @@ enum { UNSORTED = 1, NARROW = 2, BY_HAND = 4, WARPS = 8, SLOW = 16 };
 static const struct family {
     const char *kernel;
     st_choice choice;
-    int64_t cols, lo, hi;
-    int features;
+    int cols, lo, hi, features;
 } families[] = {
     {"filter", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, 300, 0, 90, 0},
     {"filter", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, 5003, 0, 20, 0}, /* with a sample */

@@ -136,11 +136,6 @@ typedef struct st_gpu_variant {
     };
 } st_gpu_variant;
 
-static inline bool st_gpu_same_variant(const st_gpu_variant *a, const st_gpu_variant *b) {
-    return a->kernel == b->kernel && a->workgroup == b->workgroup && a->shared_bytes == b->shared_bytes &&
-           memcmp(a->own, b->own, sizeof a->own) == 0;
-}
-
 /*
  * What a kernel is told: the uniform block, the same for all kernels; kernels/select/common/numbers.wgsl is its twin. Elements and
  * entries are counted, not bytes; places in scratch are words. 64-bit constants are pairs, low word first.

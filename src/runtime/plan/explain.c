@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/fail.h"
 #include "device/caps.h"
 #include "device/choice_fields.h"
 #include "gpu_plan/rates.h"

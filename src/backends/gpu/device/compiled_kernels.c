@@ -37,7 +37,7 @@ static st_gpu_compiled **link_to(st_gpu_kernels *kernels, const st_gpu_variant *
     memcpy(words, variant, sizeof words);
     for (size_t i = 0; i < sizeof words / 8; i++) hash = (hash + words[i]) * 0x9e3779b97f4a7c15U;
     st_gpu_compiled **link = &kernels->buckets[(hash >> 56) % ST_GPU_KERNEL_BUCKETS];
-    while (*link != nullptr && !st_gpu_same_variant(&(*link)->variant, variant)) link = &(*link)->next;
+    while (*link != nullptr && memcmp(&(*link)->variant, variant, sizeof *variant) != 0) link = &(*link)->next;
     return link;
 }
 

@@ -66,7 +66,7 @@ static inline bool st_gpu_cuts_rows(const st_gpu_call *call, int64_t most, int64
 
 /* The effects of a method that has no chunks or tiles to size. */
 #define ST_GPU_WITHOUT_TILES(why)                                                                                                          \
-    [ST_FIELD_CH] = "no effect: " why, [ST_FIELD_TILE] = "no effect: " why, [ST_FIELD_CTILE] = "no effect: " why
+    [ST_FIELD_CH] = ("no effect: " why), [ST_FIELD_TILE] = ("no effect: " why), [ST_FIELD_CTILE] = ("no effect: " why)
 
 /* ---- estimates. The counts in each method's file are round figures of what its kernels execute on normal data. ---- */
 

@@ -3,8 +3,6 @@
  * prepared_plan.c - plans with precomposed programs and preloaded kernels. The programs assume contiguous data at an aligned address. A run
  * only adds its data's offset from that address to the step parameters.
  */
-#include <string.h>
-
 #include "base/fail.h"
 #include "base/memory.h"
 #include "gpu/check/self_check.h"

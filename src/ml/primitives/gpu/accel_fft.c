@@ -16,7 +16,7 @@ static st_status plan_axes(st_accelerator *device, const st_fft_request *request
     st_status status = st_accel_lock(device);
     if (status != ST_OK) return status;
     status = st_transform_device_choices(st_accel_planning_context(device), device->position, request, NULL, choices);
-    if (st_accel_unlock(device, status) != ST_OK || st_accel_is_simt(&device->info)) return status;
+    if (st_accel_unlock(device, status) != ST_OK || st_gpu_is_simt(device->info.caps.backend)) return status;
 
     for (int32_t i = 0; i < request->axis_count; i++) {
         if (choices[i].mk != ST_MK_WARP) continue;

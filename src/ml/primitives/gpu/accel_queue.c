@@ -4,7 +4,6 @@
 
 #include <string.h>
 
-#include "base/memory.h"
 #include "gpu/check/self_check.h"
 #include "primitives/gpu/accel_recording.h"
 

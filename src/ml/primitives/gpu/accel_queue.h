@@ -94,8 +94,6 @@ struct st_accelerator {
     st_gpu_tables *tables[ST_BATCH_DISPATCHES];
 };
 
-static inline int st_accel_is_simt(const st_device_info *info) { return st_gpu_is_simt(info->caps.backend); }
-
 /* The dtype whose layout on the host is the layout of `dtype` on a device. */
 static inline st_dtype st_accel_stored_as(st_dtype dtype) { return st_tensor_dtype_size(dtype) < st_accel_size(dtype) ? ST_I32 : dtype; }
 
