@@ -18,11 +18,11 @@ enum {
     MIN_BINS = 64,
     SAMPLED_BINS = 256, /* with fewer, a sample often takes a second level */
     MAX_BINS = 1024,
-    MAX_HELD = 8,          /* entries in a thread's registers */
-    MIN_SAMPLED_HELD = 4,  /* after a misleading sample, the whole row passes through them */
+    MAX_HELD = 8, /* entries in a thread's registers */
+    MIN_HELD = 4,
     BYTES_PER_THREAD = 96, /* of shared memory: with more, a compute unit would hold fewer threads than its registers allow */
     MIN_SHARED_BYTES = 4096,
-    CAPACITY_STEP = 256, /* sizes come in few steps, so that few kernels serve all requests */
+    CAPACITY_STEP = 256, /* for the windows that exceed a workgroup's share */
     MAX_RUN = 32         /* RUN of sampled_window.wgsl */
 };
 
@@ -158,11 +158,13 @@ static uint32_t slots_beside(const st_gpu_composer *composer, uint32_t bytes, co
     return (bytes - smaller(bytes, fixed)) / st_gpu_entry_bytes(composer->bits);
 }
 
-static void set_memory(const st_gpu_composer *composer, uint32_t candidates, struct pass *pass) {
+/* The workgroup's size decides, unless the window is unusually wide for it. So a few kernels serve every k and every length of rows. */
+static void set_memory(const st_gpu_composer *composer, struct pass *pass) {
     st_gpu_variant *variant = &pass->variant;
     const uint32_t limit = composer->limits->shared_bytes;
-    const uint32_t useful_bins = st_gpu_power_from(larger(pass->sorted_slots / 2, candidates / 8));
-    uint32_t bins = smaller(larger(useful_bins, pass->draws > 0 ? SAMPLED_BINS : MIN_BINS), MAX_BINS);
+    const uint32_t useful_bins = st_gpu_power_from(larger(pass->sorted_slots / 4, variant->workgroup));
+    const uint32_t min_bins = pass->draws > 0 ? larger(SAMPLED_BINS, 2 * variant->workgroup) : MIN_BINS;
+    uint32_t bins = smaller(larger(useful_bins, min_bins), MAX_BINS);
     while (bins > SAMPLED_BINS && bins * 4 > limit / 4) bins /= 2;
     variant->queue = bins;
     /* Unsorted outputs get their places from a bitmap of the row, or else from a second sort of the window in the list. */
@@ -172,9 +174,10 @@ static void set_memory(const st_gpu_composer *composer, uint32_t candidates, str
         pass->list_slots = larger(pass->list_slots, composer->numbers.width);
     /* The sort's slots are read many times, so they may take more than the workgroup's share. */
     const uint32_t share = slots_beside(composer, larger(variant->workgroup * BYTES_PER_THREAD, MIN_SHARED_BYTES), variant);
-    /* A list's length varies with the row's and with the number of its pieces, so it gets the whole share: one kernel serves them all. */
-    const uint32_t slots = pass->draws > 0 ? UINT32_MAX : st_gpu_power_from(pass->sorted_slots + pass->list_slots);
-    variant->capacity = smaller(smaller(larger(share, in_steps(pass->sorted_slots)), slots), slots_beside(composer, limit, variant));
+    /* Short rows have no list, and compilers shorten the loops over their slots if a thread has at most one. */
+    const bool needs_little = variant->source == ST_GPU_SOURCE_ROWS && pass->sorted_slots + pass->list_slots <= variant->workgroup;
+    const uint32_t slots = pass->draws == 0 && needs_little ? variant->workgroup : larger(share, in_steps(pass->sorted_slots));
+    variant->capacity = smaller(slots, slots_beside(composer, limit, variant));
 }
 
 /* The pass that selects the last `width` of the row's kept ranks from `count` columns or entries. */
@@ -191,19 +194,18 @@ static struct pass pass_of(const st_gpu_composer *composer, uint32_t source, uin
     variant->count_reads = source == ST_GPU_SOURCE_ROWS && composer->layout->count_reads;
     variant->unroll = 1;
     variant->options = composer->layout->quantiles != NULL ? ST_GPU_FILTER_QUANTILES : 0;
-    uint32_t held = st_gpu_power_from((larger((uint32_t)sizes.candidates, pass.draws) - 1) / variant->workgroup + 1);
+    uint32_t held = pass.draws > 0 || count > MIN_HELD * variant->workgroup ? MAX_HELD : MIN_HELD;
     if (pass.draws > 0) {
         variant->options |= ST_GPU_FILTER_SAMPLED | (sizes.is_two_sided ? ST_GPU_FILTER_TWO_SIDED : 0);
         variant->packed = source == ST_GPU_SOURCE_ROWS && composer->bits <= 32 && composer->layout->col_stride == 1;
         /* A step has a bit for each of a thread's elements. */
         variant->unroll = st_gpu_unroll(composer, composer->choice->tile, variant->packed && composer->bits == 8 ? 8 : ST_GPU_MOST_UNROLL);
         pass.min_sampled = larger(pass.draws, block_of(variant));
-        held = larger(held, MIN_SAMPLED_HELD);
     }
     /* Workgroups smaller than a warp are for software drivers, where each held entry adds half a second to the compilation. */
     if (variant->workgroup < MAX_RUN) held = smaller(held, 2);
     variant->compact = smaller(st_gpu_unroll(composer, composer->choice->ctile, MAX_HELD), held);
-    set_memory(composer, (uint32_t)sizes.candidates, &pass);
+    set_memory(composer, &pass);
     return pass;
 }
 
@@ -214,12 +216,12 @@ static st_gpu_variant finish(const st_gpu_composer *composer, const struct pass 
     const struct parameters parameters = {pass->sorted_slots, pass->list_slots, draw_bits, pass->min_sampled, pass->piece_bits};
     ST_GPU_SET_OWN(numbers, parameters);
     if (pass->sorted_slots > variant.capacity) variant.options |= ST_GPU_FILTER_SORTED_SPILLS;
-    if (spilled_slots(pass) > 0) variant.options |= ST_GPU_FILTER_LIST_SPILLS;
+    if (pass->draws > 0 || spilled_slots(pass) > 0) variant.options |= ST_GPU_FILTER_LIST_SPILLS;
     const uint64_t threads = (uint64_t)numbers->rows * numbers->pieces * variant.workgroup;
     if (threads <= (uint64_t)st_gpu_units(composer->limits->units) * (ST_GPU_FILTER_RESIDENT / 2)) return variant;
     /* With half the registers, more entries beside a sweep's state would spill. */
     variant.options |= ST_GPU_FILTER_FILLS_UNITS;
-    if (pass->draws > 0) variant.compact = smaller(variant.compact, MIN_SAMPLED_HELD);
+    if (pass->draws > 0) variant.compact = smaller(variant.compact, MIN_HELD);
     return variant;
 }
 
@@ -237,7 +239,6 @@ static st_status compose_lists(st_gpu_composer *composer, struct pass join, uint
     const uint32_t own_cols = composer->cols / pieces + 2 * block, ample = join.list_slots / pieces * 2 + block;
     join.list_slots = pieces * smaller(smaller(join.list_slots, ample), own_cols);
     join.min_sampled = larger(join.min_sampled, pieces * block);
-    join.variant.capacity = smaller(join.variant.capacity, in_steps(join.sorted_slots));
     join.sorted_slots = larger(join.sorted_slots, join.variant.capacity);
     join.piece_bits = (uint32_t)__builtin_ctz(pieces);
     st_status status = st_gpu_take_entries(composer, composer->rows * spilled_slots(&join));
@@ -253,8 +254,9 @@ static st_status compose_lists(st_gpu_composer *composer, struct pass join, uint
     piece.options = (piece.options & ~(uint32_t)(ST_GPU_FILTER_SORTED_SPILLS | ST_GPU_FILTER_MARKED)) | ST_GPU_FILTER_WRITES_LISTS;
     piece.sink = ST_GPU_SINK_ENTRIES;
     piece.capacity = 1;
-    piece.queue = smaller(piece.queue, 2 * SAMPLED_BINS);
-    piece.compact = smaller(piece.compact, (join.draws - 1) / piece.workgroup + 1);
+    const bool is_small = join.draws <= piece.workgroup; /* as in token sampling, where the sample takes a large part of the time */
+    piece.queue = smaller(piece.queue, is_small ? SAMPLED_BINS : 2 * SAMPLED_BINS);
+    piece.compact = smaller(piece.compact, is_small ? 1 : MIN_HELD);
     status = st_gpu_add(composer, &piece, &piece_numbers, NULL);
     join.variant.options |= ST_GPU_FILTER_READS_LISTS;
     const st_gpu_variant variant = finish(composer, &join, numbers);
