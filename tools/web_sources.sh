@@ -19,12 +19,14 @@ fi
 # Embed the WGSL kernels as st_wgsl.cmake does, but also without empty lines, and without the spaces that separate no two words or operators.
 # Lines that start with @ keep theirs, because kernel_text.c reads its directives by them.
 spaces='/^@/!{ s/ *([][,;:(){}]) */\1/g; s/([[:alnum:]_]) ([=<>+*/%&|^!])/\1\2/g; s/([=<>+*/%&|^]) ([[:alnum:]_])/\1\2/g; }'
+# shellcheck disable=SC2016 # for sed
+braces='$!N; /^[^@].*\n}$/s/\n//' # a closing brace joins the line before it
 mkdir -p "$work/texts"
 printf '#include "gpu_plan/kernel.h"\nconst struct st_gpu_file st_gpu_files[] = {\n' >"$work/texts.new"
 for text in kernels/select/*/*.wgsl kernels/fft/*.wgsl kernels/view/*.wgsl; do
     name=$(basename "$text" .wgsl)
-    [ "$name" != merge ] || continue # the package runs neither merges nor bands
-    sed -E -e 's, *//.*,,; s/^ *//; /^$/d' -e "$spaces" "$text" >"$work/texts/new"
+    case $name in merge | offsets_64) continue ;; esac # the package runs neither merges nor bands, nor on CUDA
+    sed -E -e 's, *//.*,,; s/^ *//; /^$/d' -e "$spaces" "$text" | sed -e :a -e "$braces" -e ta -e 'P;D' >"$work/texts/new"
     cmp -s "$work/texts/new" "$work/texts/$name.wgsl" || cp "$work/texts/new" "$work/texts/$name.wgsl"
     printf '{"%s.wgsl", (const char[]){\n#embed "texts/%s.wgsl"\n, 0}},\n' "$name" "$name"
 done >>"$work/texts.new"
