@@ -161,6 +161,19 @@ template <class T> ST_FN T workgroupUniformLoad(const T *at) {
     return value;
 }
 
+// ---- beyond WGSL -----------------------------------------------------------------------------------------------------
+
+// Loads the element of `bits` bits at base + row * row_stride + column * col_stride. Strides are signed 64-bit integers, high word first,
+// as is a 64-bit element. A narrower one is in x.
+ST_FN vec2<u32> load_strided(const u32 *from, u32 bits, u32 base, u32 row, vec2<u32> row_stride, u32 column, vec2<u32> col_stride) {
+    const auto joined = [](vec2<u32> words) { return (unsigned long long)words.x << 32 | words.y; };
+    const long long at = (long long)(base + row * joined(row_stride) + column * joined(col_stride));
+    if (bits == 64) return {from[2 * at + 1], from[2 * at]};
+    if (bits == 32) return {from[at], 0};
+    if (bits == 16) return {((const unsigned short *)from)[at], 0};
+    return {((const unsigned char *)from)[at], 0};
+}
+
 // ---- subgroups: a subgroup is a warp, all of whose threads take part -------------------------------------------------
 
 typedef decltype(__activemask()) lanes_mask;

@@ -135,7 +135,7 @@ static int compose_long_row(st_gpu_program *program) {
 }
 
 /* The median of a stack of images, with one thread for each pixel. */
-static int compose_stack(uint32_t frames, st_dtype dtype, st_gpu_program *program) {
+static int compose_stack(uint32_t frames, st_dtype dtype, int has_offsets_64, st_gpu_program *program) {
     enum { PIXELS = 1 << 19 };
     const st_gpu_limits limits = limits_of(UINT32_MAX & ~255u);
     const st_choice choice = {.mk = ST_MK_BITONIC, .wg = 128};
@@ -146,7 +146,8 @@ static int compose_stack(uint32_t frames, st_dtype dtype, st_gpu_program *progra
                                   .col_stride = PIXELS,
                                   .values_stride = 1,
                                   .indices_stride = 1,
-                                  .output_rows = PIXELS};
+                                  .output_rows = PIXELS,
+                                  .has_offsets_64 = has_offsets_64};
     st_rank_request request;
     st_rank_request_init(&request, ST_MIDK, PIXELS, frames, 1);
     request.dtype = dtype;
@@ -198,12 +199,12 @@ static int other_program(int number, st_gpu_program *program) {
         case 5: return compose_transform(1000, ST_MK_SHARED, program);
         case 6: return compose_long_row(program);
         case 7: program->steps[0].variant = st_gpu_merge_variant(ST_BF16); return (int)(program->count = 1);
-        case 8: return compose_stack(32, ST_F64, program);
+        case 8: return compose_stack(32, ST_F64, !is_wgsl, program);
         case 9: return compose_wide(LONG_ROW, NULL, program);
         case 10: return compose_wide(2, &(st_gpu_windows){.count = 2, .first_ranks = {0, LONG_ROW / 2}}, program);
         case 11: program->steps[0].variant = st_gpu_interpolation_variant(); return (int)(program->count = !is_wgsl); /* no WGSL */
         case 12: return compose_band(0, program);
-        case 13: return compose_stack(128, ST_F32, program);
+        case 13: return compose_stack(128, ST_F32, 0, program);
         case 14: program->steps[0].variant = st_simt_copy_variant(); return (int)(program->count = !is_wgsl);
         case 15: return compose_filter(8192, ST_UNSORTED, program);
         default: return random_program(program);

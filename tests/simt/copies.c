@@ -2,11 +2,15 @@
 /* copies.c - memory of the device, pinned memory of the host, and what is copied between them. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "block.h"
 #include "stand_in.h"
 
 enum { ALIGNMENT = 256 };
+
+/* Allocations between these sizes are only reserved, so that a test can spread a few elements over gigabytes. */
+static bool is_sparse(size_t bytes) { return bytes > (size_t)4 << 30 && bytes <= (size_t)64 << 30; }
 
 struct allocation {
     struct allocation *next;
@@ -31,7 +35,10 @@ static void forget_freed(void) {
     while (freed != NULL && !work_may_come()) {
         struct allocation *const gone = freed;
         freed = gone->next;
-        free(gone->memory);
+        if (is_sparse(gone->bytes))
+            munmap(gone->memory, gone->bytes);
+        else
+            free(gone->memory);
         free(gone);
     }
 }
@@ -42,11 +49,12 @@ static int allocate(void **memory, size_t bytes, int device, const void *context
     if (capture_forbids()) return ST_CUDA_CAPTURE_UNSUPPORTED;
     struct allocation *const made = malloc(sizeof *made);
     if (made == NULL) return ST_CUDA_OUT_OF_MEMORY;
-    if (posix_memalign(memory, ALIGNMENT, bytes) != 0) {
+    if (is_sparse(bytes)) *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (is_sparse(bytes) ? *memory == MAP_FAILED : posix_memalign(memory, ALIGNMENT, bytes) != 0) {
         free(made);
         return ST_CUDA_OUT_OF_MEMORY;
     }
-    memset(*memory, 0xa5, bytes);
+    if (!is_sparse(bytes)) memset(*memory, 0xa5, bytes);
     *made = (struct allocation){allocations, *memory, bytes, device, context};
     allocations = made;
     if (device >= 0) simt_memory_add((uintptr_t)*memory, bytes, context);

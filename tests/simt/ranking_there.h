@@ -44,8 +44,8 @@ static inline void find(void *function, const char *name) {
 }
 
 /* The host's memory: how often any was asked for, and what was not given back. */
-static unsigned long allocations;
-static long unfreed;
+static _Atomic unsigned long allocations;
+static _Atomic long unfreed;
 
 static inline void *count_allocation(void *user, void *pointer, uint64_t old_size, uint64_t new_size) {
     (void)user;

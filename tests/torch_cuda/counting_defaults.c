@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
 /* counting_defaults.c - the counters, and for each function that the library loads a weak definition, which counts and succeeds. */
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,20 +13,23 @@ static struct {
     const char *name;
     uint64_t count;
 } counters[MAX_COUNTERS];
-static size_t used;
+static _Atomic size_t used;
 
 uint64_t *counting_counter(const char *name) {
-    for (size_t i = 0; i < used; i++)
-        if (strcmp(counters[i].name, name) == 0) return &counters[i].count;
-    if (used == MAX_COUNTERS) abort();
-    counters[used].name = name;
-    return &counters[used++].count;
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    pthread_mutex_lock(&lock);
+    size_t i = 0;
+    while (i < used && strcmp(counters[i].name, name) != 0) i++;
+    if (i == MAX_COUNTERS) abort();
+    counters[i].name = name;
+    if (i == used) used++;
+    pthread_mutex_unlock(&lock);
+    return &counters[i].count;
 }
 
 const char *counting_take(size_t n, uint64_t *count) {
     if (n >= used) return NULL;
-    *count = counters[n].count;
-    counters[n].count = 0;
+    *count = __atomic_exchange_n(&counters[n].count, 0, __ATOMIC_RELAXED);
     return counters[n].name;
 }
 

@@ -4,14 +4,16 @@
  * call costs the host. Device memory is host memory, and copies are done at once.
  *
  * Here are the functions that have results; counting_defaults.c has the others. Trailing arguments that are not read are left out.
- * Further counters: bytes_allocated, bytes_uploaded and bytes_downloaded.
+ * Further counters: bytes_allocated, bytes_uploaded, bytes_downloaded and overlapping_compilations.
  */
 #include "counting_driver.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "simt/driver.h"
 
@@ -28,7 +30,7 @@
 enum { VERSION = 13020, MAX_BLOCKS = 65536, MEMORY_CLOCK = 2, DEVICE_MEMORY = 2, IMAGE_BYTES = 8 };
 
 static void *new_handle(void) {
-    static uintptr_t last = 4096;
+    static _Atomic uintptr_t last = 4096;
     return (void *)(last += 64);
 }
 
@@ -129,10 +131,42 @@ COUNTED(cuMemcpyAsync, (void *to, const void *from, size_t bytes), memmove(to, f
 
 /* ---- kernels -------------------------------------------------------------------------------------------------------- */
 
+struct program {
+    int (*cancels)(void *payload, void *reserved);
+    void *payload;
+};
+
+static _Atomic int compilations, compile_ms;
+static _Atomic pid_t compiling_process;
+
+/* Sets how long the compilations take that begin from now on. */
+void counting_set_compile_ms(int milliseconds);
+void counting_set_compile_ms(int milliseconds) { compile_ms = milliseconds; }
+
+/* NVRTC 12 and 13 crash if their static destructors run while a thread compiles. */
+static void destroy_compiler(void) {
+    if (compilations > 0 && compiling_process == getpid()) abort();
+}
+
+int nvrtcCompileProgram(struct program *program) {
+    enum { CANCELLED = 16 };
+    ADD("nvrtcCompileProgram", 1);
+    if (atomic_exchange(&compiling_process, getpid()) == 0) atexit(destroy_compiler);
+    ADD("overlapping_compilations", compilations++ > 0);
+    int left = compile_ms;
+    for (; left > 0 && (program->cancels == NULL || !program->cancels(program->payload, NULL)); left--) usleep(1000);
+    compilations--;
+    return left > 0 ? CANCELLED : 0;
+}
+
+COUNTED(nvrtcCreateProgram, (struct program * *program), *program = calloc(1, sizeof **program))
+COUNTED(nvrtcDestroyProgram, (struct program * *program), free(*program))
+COUNTED(nvrtcSetFlowCallback, (struct program * program, int (*cancels)(void *, void *), void *payload),
+        *program = ((struct program){cancels, payload}))
 COUNTED(nvrtcVersion, (int *major, int *minor), *major = 13; *minor = 2)
 COUNTED(nvrtcGetNumSupportedArchs, (int *count), *count = 1)
 COUNTED(nvrtcGetSupportedArchs, (int *architectures), *architectures = 90)
-COUNTED(nvrtcCreateProgram, (void **program), *program = new_handle())
+const char *nvrtcGetErrorString(int error) { return "NVRTC_ERROR_CANCELLED"; }
 COUNTED(nvrtcGetProgramLogSize, (void *program, size_t *bytes), *bytes = 1)
 COUNTED(nvrtcGetProgramLog, (void *program, char *log), *log = '\0')
 COUNTED(nvrtcGetCUBINSize, (void *program, size_t *bytes), *bytes = IMAGE_BYTES)

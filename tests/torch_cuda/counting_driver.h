@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* counting_driver.h - the named counters of the counting driver. They are not atomic, since tests that count use one thread. */
+/* counting_driver.h - the named counters of the counting driver. Threads that compile use them too. */
 #ifndef ST_TEST_COUNTING_DRIVER_H
 #define ST_TEST_COUNTING_DRIVER_H
 
@@ -16,9 +16,9 @@ const char *counting_take(size_t n, uint64_t *count);
 /* Each place looks its counter up once, so that counting adds nothing to the host times that are measured. */
 #define ADD(name, amount)                                                                                                                  \
     do {                                                                                                                                   \
-        static uint64_t *counter;                                                                                                          \
+        static uint64_t *_Atomic counter;                                                                                                  \
         if (counter == NULL) counter = counting_counter(name);                                                                             \
-        *counter += (amount);                                                                                                              \
+        __atomic_fetch_add(counter, (amount), __ATOMIC_RELAXED);                                                                           \
     } while (0)
 
 #endif

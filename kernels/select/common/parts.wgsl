@@ -113,10 +113,6 @@ fn index_of_column(column: u32) -> u32 {
     return select(column, ~column, flagged(FLAG_REVERSED));
 }
 
-fn element_of(part: Part, column: u32) -> Element {
-    return element_at(part.base + column * u32(numbers.col_stride));
-}
-
 // Returns the index of entry `at` in scratch. Entries are stored as separate arrays, numbers.plane words apart: one for each word of the
 // key, and then one for the index.
 fn entry_index(at: u32) -> u32 {

@@ -98,7 +98,7 @@ fn load_keys(part: Part, first: u32, thread: u32) {
     let column = first + thread % RUN;
     let is_full = first + RUN * UNROLL <= part.count;
 
-    if (is_full && numbers.col_stride == 1) {
+    if (is_full && is_contiguous()) {
         // The mask changes nothing, as no binding has 2^30 words. But it rules out overflow, so compilers use one address register for all
         // loads.
         let word = ((part.base + column) / PER_WORD) & 0x3fffffffu;

@@ -14,7 +14,7 @@ fn numbered_load(first_row: u32, number: u32) -> Element {
     if (row >= numbers.rows || column >= numbers.full_cols) {
         return Element();
     }
-    return element_at(numbers.input_base + (numbers.first_row + row) * u32(numbers.row_stride) + column * u32(numbers.col_stride));
+    return element_in_row(numbers.first_row + row, column);
 }
 
 fn rows_load(first_row: u32, thread: u32) {

@@ -53,6 +53,12 @@ void st_gpu_set_order(st_gpu_composer *composer, int reversed) {
     st_gpu_tell_order(&order, numbers);
 }
 
+/* Users see this once a single row does not fit. */
+static st_status fail_with_size(const st_gpu_composer *composer, const char *what, uint64_t bytes) {
+    return st_fail(ST_E_CAPACITY, "the %s would take %llu bytes, and this GPU's kernels reach %llu; select fewer elements, or use the CPU",
+                   what, (unsigned long long)bytes, (unsigned long long)composer->binding);
+}
+
 /*
  * The slice of a buffer that holds the elements [first, end): all of it where a binding can, else from the last aligned place
  * before them. *base, the place of element 0 in the slice, is counted modulo 2^32.
@@ -65,8 +71,7 @@ static st_status set_slice(const st_gpu_composer *composer, const char *what, ui
         slice->offset = first * size / alignment * alignment;
         slice->bytes = (end * size - slice->offset + 3) / 4 * 4;
         if (slice->bytes > composer->binding)
-            return st_fail(ST_E_CAPACITY, "%s of %llu bytes do not fit a binding of %llu", what, (unsigned long long)slice->bytes,
-                           (unsigned long long)composer->binding);
+            return fail_with_size(composer, what, slice->bytes);
     }
     *base = (uint32_t)(0 - slice->offset / size);
     return ST_OK;
@@ -89,6 +94,18 @@ static uint64_t rows_read(const st_gpu_composer *composer) {
     return layout->listed_rows > 0 ? layout->listed_rows : (uint64_t)composer->request->rows;
 }
 
+/* The slice only marks where row 0 begins, since the kernel's offsets are signed. */
+static st_status set_input_with_offsets_64(st_gpu_composer *composer) {
+    const st_gpu_layout *layout = composer->layout;
+    const uint64_t size = composer->bits / 8, skew = layout->input_base * size % composer->limits->offset_alignment;
+    composer->has_offsets_64 = true;
+    composer->input = (st_gpu_slice){layout->input_base * size - skew, (skew + size + 3) / 4 * 4};
+    composer->numbers.input_base = (uint32_t)(skew / size);
+    composer->numbers.row_stride_high = (uint32_t)((uint64_t)layout->row_stride >> 32);
+    composer->numbers.col_stride_high = (uint32_t)((uint64_t)layout->col_stride >> 32);
+    return ST_OK;
+}
+
 static st_status set_input(st_gpu_composer *composer) {
     const st_gpu_layout *layout = composer->layout;
     const uint64_t size = composer->bits / 8;
@@ -96,9 +113,12 @@ static st_status set_input(st_gpu_composer *composer) {
     uint32_t base = 0;
     reach(layout, first_read(layout), rows_read(composer), 0, composer->cols, &first, &end);
     composer->range_cols = composer->cols;
+    if (layout->has_offsets_64) return set_input_with_offsets_64(composer);
     const st_status status = set_slice(composer, "input rows", layout->input_bytes, first, end, size, &composer->input, &base);
     composer->numbers.input_base = (uint32_t)layout->input_base + base;
-    if (status != ST_E_CAPACITY || composer->rows > 1 || rows_read(composer) > 1) return status;
+    if (status != ST_E_CAPACITY) return status;
+    if (st_gpu_reaches_any_offset(composer->limits, layout->col_stride)) return set_input_with_offsets_64(composer);
+    if (composer->rows > 1 || rows_read(composer) > 1) return status;
     composer->input = (st_gpu_slice){0, 0};
     /* One row that no binding holds: a range of columns for each. An aligned place is less than an alignment away. */
     const uint64_t stride = (uint64_t)(layout->col_stride < 0 ? -layout->col_stride : layout->col_stride);
@@ -175,9 +195,7 @@ static void set_numbers(st_gpu_composer *composer) {
 
 st_status st_gpu_take(st_gpu_composer *composer, uint64_t words, uint32_t *base) {
     const uint64_t taken = composer->program->scratch_bytes / 4, most = composer->binding / 4;
-    if (words > most || taken + words > most)
-        return st_fail(ST_E_CAPACITY, "%llu bytes of scratch do not fit a binding of %llu on this device",
-                       (unsigned long long)(taken + words) * 4, (unsigned long long)composer->binding);
+    if (words > most || taken + words > most) return fail_with_size(composer, "scratch memory for the result", (taken + words) * 4);
     *base = (uint32_t)taken;
     composer->program->scratch_bytes = (taken + words) * 4;
     return ST_OK;
@@ -238,7 +256,7 @@ st_status st_gpu_add_ranges(st_gpu_composer *composer, const st_gpu_variant *var
         here.first_col = (uint32_t)from;
         here.cols = (uint32_t)(composer->cols - from < range ? composer->cols - from : range);
         here.first_piece = (uint32_t)(from / numbers->piece_cols);
-        here.pieces = (here.cols + numbers->piece_cols - 1) / numbers->piece_cols;
+        here.pieces = divide_up(here.cols, numbers->piece_cols);
         st_gpu_step *step = NULL;
         st_status status = st_gpu_add(composer, variant, &here, &step);
         if (status != ST_OK) return status;
@@ -276,7 +294,8 @@ st_gpu_variant st_gpu_variant_of(const st_gpu_composer *composer, const st_gpu_k
                             .bits = composer->bits,
                             .workgroup = (uint32_t)composer->choice->wg,
                             .parts = 1,
-                            .windowed = composer->windows > 0};
+                            .windowed = composer->windows > 0,
+                            .offsets_64 = composer->has_offsets_64};
 }
 
 uint32_t st_gpu_power_from(uint32_t value) {
@@ -312,7 +331,8 @@ int64_t st_gpu_piece_cols(int64_t units, int64_t rows, int64_t cols, int32_t ch,
 
 int st_gpu_cut_row(st_gpu_composer *composer, uint32_t most, uint32_t least, st_gpu_numbers *numbers) {
     const uint32_t cols = composer->cols, range = composer->range_cols;
-    if (!composer->choice->use_2ce && range == cols) return 0;
+    /* A workgroup's step may reach beyond the end of its columns, which must not wrap around in 32 bits. */
+    if (!composer->choice->use_2ce && range == cols && cols <= INT32_MAX) return 0;
     const int64_t wanted = st_gpu_piece_cols(composer->limits->units, composer->rows, cols, composer->choice->ch, most, least);
     uint32_t piece = (uint32_t)st_min_i64(wanted, UINT32_MAX);
     if (range < cols) {
@@ -328,7 +348,8 @@ st_status st_gpu_begin(st_gpu_composer *composer) {
     const st_rank_request *request = composer->request;
     const st_gpu_layout *layout = composer->layout;
     if (request->cols >= UINT32_MAX || layout->first_row + layout->output_rows >= UINT32_MAX)
-        return st_fail(ST_E_CAPACITY, "rows and columns are limited to 32 bits on this device");
+        return st_fail(ST_E_CAPACITY, "a GPU takes fewer than 2^32 - 1 rows and elements per row, not %lld x %lld; pass parts, or use the CPU",
+                       (long long)request->rows, (long long)request->cols);
     composer->binding = st_gpu_most_bound(composer->limits);
     composer->rows = (uint32_t)layout->output_rows;
     composer->cols = (uint32_t)request->cols;

@@ -16,6 +16,7 @@ typedef struct st_gpu_composer {
     uint64_t binding;                     /* most bytes of a binding */
     uint32_t rows, cols, bits;            /* output rows here; columns of a row; of an element */
     uint32_t range_cols;                  /* columns that one binding of the input holds; cols where the row fits */
+    bool has_offsets_64;                  /* as in st_gpu_variant */
     uint32_t windows;                     /* per row, once `rows` counts each of them as a row; else 0 */
     st_gpu_slice input, values, indices; /* what steps that see whole rows are bound to */
     st_gpu_numbers numbers;              /* what all steps are told: one piece a row, kept from the nearer end */
@@ -58,7 +59,7 @@ int64_t st_gpu_wanted_pieces(int64_t units, int64_t rows, int64_t cols);
 /* The columns of each of so many pieces, of which there are at most `most` and at least 2, of at least `least` columns and of `ch`. */
 int64_t st_gpu_piece_cols(int64_t units, int64_t rows, int64_t cols, int32_t ch, int64_t most, int64_t least);
 
-/* 1 where a row is served by several workgroups: the Choice says so, or no binding holds it. Sets such pieces in numbers. */
+/* 1 where a row is served by several workgroups: the Choice says so, or it is too long for one. Sets such pieces in numbers. */
 int st_gpu_cut_row(st_gpu_composer *composer, uint32_t most, uint32_t least, st_gpu_numbers *numbers);
 
 /*

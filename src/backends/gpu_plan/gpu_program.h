@@ -104,7 +104,8 @@ typedef struct st_gpu_layout {
     uint64_t lengths_base; /* word of LISTS where lengths begin; an entry of the row list is the word of its output row */
     uint64_t first_listed, listed_rows; /* with a row list: the input's rows that this program serves, where not all (0) */
     int32_t has_list, has_lengths;
-    int32_t count_reads; /* 1: a counter build */
+    int32_t count_reads;    /* 1: a counter build */
+    int32_t has_offsets_64; /* 1: even where a slice holds the rows; only on CUDA and HIP, for kernels that load single elements */
     /* Unless NULL, these replace the request's sorted window. Output rows then hold them all, without gaps, and there are no lists. */
     const st_gpu_windows *windows;
     const st_gpu_row_quantiles *quantiles; /* or NULL */
@@ -129,7 +130,8 @@ typedef struct st_gpu_variant {
             uint32_t count_reads; /* 1: counts what it reads */
             uint32_t packed;      /* 1: elements lie side by side, several in a word, and are read by words; or a transform's words in pairs */
             uint32_t radix;       /* of a transform's butterflies: 2 or 4 */
-            uint32_t windowed;    /* 1: each row has several windows (parts.wgsl) */
+            uint16_t windowed;    /* 1: each row has several windows (parts.wgsl) */
+            uint16_t offsets_64;  /* 1: offsets in the input have 64 bits (offsets_64.wgsl) */
             uint32_t options;     /* bits that the kernel defines */
         };
         uint32_t own[14]; /* or a struct that the kernel defines */
@@ -173,7 +175,8 @@ typedef struct st_gpu_numbers {
         struct {
             uint32_t own[8];                    /* a struct that the kernel defines */
             uint32_t ranks[ST_GPU_MAX_WINDOWS]; /* the first of each window, or the pairs of st_gpu_row_quantiles.q */
-            uint32_t quantile_method, window, windows, unused[3];
+            uint32_t quantile_method, window, windows, unused;
+            uint32_t row_stride_high, col_stride_high; /* the upper words, for st_gpu_variant.offsets_64 */
             uint32_t first_listed, end_listed; /* with a row list: which of the input's rows are served */
         };
     };
@@ -268,8 +271,16 @@ typedef struct st_gpu_program {
     st_gpu_step steps[ST_GPU_MOST_STEPS];
 } st_gpu_program;
 
-/* The most bytes that programs bind of a buffer. */
+/*
+ * The most bytes that programs bind of a buffer, since kernels count in 32 bits. CUDA and HIP have no bindings, so there a strided input
+ * beyond this is read with 64-bit offsets instead.
+ */
 uint64_t st_gpu_most_bound(const st_gpu_limits *limits);
+
+/* Whether kernels can read rows with this distance between their elements from an input of any size. */
+static inline bool st_gpu_reaches_any_offset(const st_gpu_limits *limits, int64_t col_stride) {
+    return limits->backend != 0 && col_stride != 1; /* kernels for contiguous rows load whole words, and get slices */
+}
 
 /*
  * The program of a validated request, with a normalised Choice, for data that lies as the layout says. Allocates nothing; the

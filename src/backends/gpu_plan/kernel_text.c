@@ -146,6 +146,7 @@ void st_gpu_put_selection(st_gpu_text *text) {
     st_gpu_put_flag(text, "COUNT_READS", variant->count_reads);
     st_gpu_put_flag(text, "WINDOWED", variant->windowed);
     st_gpu_put_files(text, variant->bits == 64 ? "numbers.wgsl keys_two.wgsl parts.wgsl" : "numbers.wgsl keys_one.wgsl parts.wgsl");
+    st_gpu_put_files(text, variant->offsets_64 ? "offsets_64.wgsl" : "offsets_32.wgsl");
     st_gpu_put_files(text, merges ? "source_entries.wgsl" : "source_rows.wgsl");
 }
 

@@ -56,9 +56,6 @@ bool st_gpu_tensors_keep_strides(const st_rank_request *request);
 /* Changes a plan to a method that can count NaNs while it selects, if it has none. */
 void st_gpu_plan_counting(st_plan *plan);
 
-/* Whether no method can count the NaNs of such rows: short ones need a thread each, which needs all their columns in one binding. */
-bool st_gpu_is_too_scattered(int64_t cols, int64_t col_stride, st_dtype dtype);
-
 /*
  * Whether so many windows of the same rows should share the passes of radix select by many workgroups, given the plan of the innermost
  * one. If that is a default plan, which would serve one window at a time, its Choice changes where sharing is faster. If they

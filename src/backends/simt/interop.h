@@ -33,9 +33,9 @@ st_status st_simt_launch_prepared(st_simt_prepared *prepared, const st_backend_b
                                   st_gpu_timer *timer, void *stream); /* timer: NULL, as it must be in a capture */
 void st_simt_prepared_close(st_simt_prepared *prepared);
 
-/* The same for quantiles. */
-st_status st_simt_prepare_quantiles(const st_backend *backend, const st_gpu_quantiles *quantiles, st_simt_prepared **prepared,
-                                    uint64_t *scratch_bytes);
+/* The same for quantiles. A further group is added to *prepared, which is NULL at first. The caller closes it, even after an error. */
+st_status st_simt_add_quantiles(const st_backend *backend, const st_gpu_quantiles *quantiles, st_simt_prepared **prepared,
+                                uint64_t *scratch_bytes);
 st_status st_simt_launch_quantiles(st_simt_prepared *prepared, const st_backend_buffers *buffers, const st_backend_place *scratch,
                                    void *stream);
 

@@ -7,6 +7,7 @@
 #include "engine/gpu_quantiles.h"
 
 #include "base/fail.h"
+#include "base/min_max.h"
 #include "engine/planning.h"
 #include "gpu/select/window_run.h"
 #include "gpu_plan/substitutes.h"
@@ -133,17 +134,18 @@ static st_status plan_windows(st_context *context, st_gpu_quantiles *quantiles, 
     return ST_OK;
 }
 
-st_status st_gpu_plan_quantiles(st_context *context, st_gpu_quantiles *quantiles) {
-    const st_quantile_request *request = &quantiles->request;
+st_status st_gpu_plan_quantiles(st_context *context, bool may_sort, st_gpu_quantiles *quantiles) {
+    st_quantile_request *request = &quantiles->request;
     const int omits_nan = st_is_float(request->dtype) && request->nan == ST_QUANTILE_NAN_OMITTED;
+    if (!may_sort) request->count = st_min_i64(request->count, omits_nan ? ST_GPU_MAX_ROW_QUANTILES : ST_GPU_MAX_WINDOWS);
     const span all = omits_nan ? find_moving_windows(quantiles) : find_fixed_windows(quantiles);
     if (request->rows > UINT32_MAX / 2 || request->value_row_stride > UINT32_MAX || request->value_stride > UINT32_MAX)
         return st_fail(ST_E_UNSUPPORTED, "rows or a stride of values is too large for 32-bit indices; pass fewer rows at a time");
-    const int has_windows = !all.has_too_many && !st_gpu_is_too_scattered(request->cols, request->col_stride, request->dtype) &&
-                            request->rows * quantiles->width * quantiles->windows.count <= UINT32_MAX;
+    const int has_windows = !all.has_too_many && request->rows * quantiles->width * quantiles->windows.count <= UINT32_MAX;
     double windows_ns = 0, span_ns = 0;
     st_plan spanning;
     st_status status = has_windows ? plan_windows(context, quantiles, &windows_ns) : ST_OK;
+    if (has_windows && !may_sort) return status;
     /* If a method repeats its search for each window, sorting the rows may be faster. */
     const st_plan *first = &quantiles->plans[0];
     if (status != ST_OK || (quantiles->is_shared && !(st_gpu_method_of_plan(first)->traits & ST_METHOD_REPEATS_SEARCH))) return status;

@@ -10,9 +10,10 @@
 st_rank_request st_gpu_quantile_selection(const st_quantile_request *request, int64_t lo, int64_t hi);
 
 /*
- * Chooses the windows and plans of `quantiles`, whose request and q are set, and all else 0. The request names a GPU. Errors: those of
- * st_plan_request, and ST_E_UNSUPPORTED if an index does not fit 32 bits.
+ * Chooses the windows and plans of `quantiles`, whose request, q and first are set, and all else 0. The request names a GPU. Unless it may
+ * sort, it lowers the request's count to the quantiles that have a window each. Errors: those of st_plan_request, and ST_E_UNSUPPORTED if
+ * an index does not fit 32 bits.
  */
-st_status st_gpu_plan_quantiles(st_context *context, st_gpu_quantiles *quantiles);
+st_status st_gpu_plan_quantiles(st_context *context, bool may_sort, st_gpu_quantiles *quantiles);
 
 #endif

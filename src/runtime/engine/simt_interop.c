@@ -155,6 +155,24 @@ static st_status check_quantiles(st_context *context, const st_quantile_request 
     return status == ST_OK ? check_simt(context, *position) : status;
 }
 
+/* Prepares all quantiles at once or, if it may not sort, in groups that share their passes. After an error, `made` has no handle. */
+static st_status prepare_groups(const st_quantile_request *request, const double *q, bool may_sort, st_gpu_prepared *made) {
+    st_status status = ST_OK;
+    for (int64_t first = 0; first < request->count && status == ST_OK;) {
+        st_gpu_quantiles group = {.request = *request, .q = q + first, .first = first};
+        group.request.count -= first;
+        status = st_gpu_plan_quantiles(made->context, may_sort, &group);
+        if (status == ST_OK)
+            status = st_simt_add_quantiles(backend_at(made->context, made->position), &group, &made->handle, &made->scratch_bytes);
+        first += group.request.count;
+    }
+    if (status != ST_OK) {
+        st_simt_prepared_close(made->handle);
+        made->handle = NULL;
+    }
+    return status;
+}
+
 st_status st_gpu_prepare_quantiles(st_context *context, const st_quantile_request *request, const double *q, st_gpu_prepared **prepared,
                                    uint64_t *scratch_bytes) {
     ST_PLAIN_FLOATS;
@@ -166,10 +184,8 @@ st_status st_gpu_prepare_quantiles(st_context *context, const st_quantile_reques
     made.plan.request = st_gpu_quantile_selection(request, 0, 1);
     made.result_size = st_dtype_size(st_quantile_dtype(request->dtype, request->method));
     made.result_count = (request->rows - 1) * request->value_row_stride + (request->count - 1) * request->value_stride + 1;
-    st_gpu_quantiles quantiles = {.request = *request, .q = q};
-    status = st_gpu_plan_quantiles(context, &quantiles);
-    if (status == ST_OK)
-        status = st_simt_prepare_quantiles(backend_at(context, made.position), &quantiles, &made.handle, &made.scratch_bytes);
+    status = prepare_groups(request, q, true, &made);
+    if (status == ST_E_UNSUPPORTED) status = prepare_groups(request, q, false, &made); /* a sort's scratch is limited */
     return status == ST_OK ? hand_over(&made, prepared, scratch_bytes) : status;
 }
 

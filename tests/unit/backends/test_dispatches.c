@@ -242,15 +242,30 @@ static void mistakes_are_named(void **state) {
     st_dispatches_destroy(NULL);
 }
 
+/* Along axis 0, a binding holds a part of a few rows. A few rows are still served, but not a million. */
+static void scattered_rows_are_refused_if_they_are_many(void **state) {
+    (void)state;
+    const st_device_caps caps = st_caps_with_shared_mem(st_caps_wgpu(32, 0, 256), 16384);
+    for (int64_t rows = 100; rows <= 1000000; rows *= 10000) {
+        st_rank_request request;
+        st_plan plan;
+        st_dispatches *made;
+        st_rank_request_init(&request, ST_MIDK, rows, 65, 1);
+        request.row_stride = 1;
+        request.col_stride = 1000000;
+        assert_int_equal(st_plan_request(context, &request, NULL, &caps, &plan), ST_OK);
+        assert_int_equal(st_dispatches_create(NULL, &plan, &least, 0, &made), rows == 100 ? ST_OK : ST_E_UNSUPPORTED);
+        st_dispatches_destroy(made);
+    }
+    assert_non_null(strstr(st_last_message(), "make the rows contiguous"));
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_long_row_takes_two_dispatches_at_most),
-        cmocka_unit_test(rows_are_served_in_turns),
-        cmocka_unit_test(transforms_have_dispatches_and_tables),
-        cmocka_unit_test(candidates_are_all_composed),
-        cmocka_unit_test(parts_reach_arrays_at_their_offsets),
-        cmocka_unit_test(a_view_is_served_in_turns),
-        cmocka_unit_test(mistakes_are_named),
+        cmocka_unit_test(a_long_row_takes_two_dispatches_at_most),     cmocka_unit_test(rows_are_served_in_turns),
+        cmocka_unit_test(transforms_have_dispatches_and_tables),       cmocka_unit_test(candidates_are_all_composed),
+        cmocka_unit_test(parts_reach_arrays_at_their_offsets),         cmocka_unit_test(a_view_is_served_in_turns),
+        cmocka_unit_test(scattered_rows_are_refused_if_they_are_many), cmocka_unit_test(mistakes_are_named),
     };
     return cmocka_run_group_tests(tests, open_context, close_context);
 }

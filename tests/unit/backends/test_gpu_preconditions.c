@@ -143,13 +143,25 @@ static int reads_input(const st_gpu_step *step) {
     return step->variant.source == ST_GPU_SOURCE_ROWS && !st_is_kernel(&step->variant, "room_sort sort_scan wide_narrow wide_count");
 }
 
+static uint64_t joined(uint32_t high, int32_t low) { return (uint64_t)high << 32 | (uint32_t)low; }
+
+/* With 64-bit offsets, the slice only gives the origin. */
+static void check_offsets_64(const selection *of, const st_gpu_step *step) {
+    const st_gpu_numbers *numbers = &step->numbers;
+    assert_true(of->limits.backend != 0 && !step->variant.packed && step->input.bytes > 0);
+    assert_int_equal(step->input.offset / (step->variant.bits / 8) + numbers->input_base, of->layout.input_base);
+    assert_int_equal(joined(numbers->row_stride_high, numbers->row_stride), of->layout.row_stride);
+    assert_int_equal(joined(numbers->col_stride_high, numbers->col_stride), of->layout.col_stride);
+}
+
 static void check_input(const selection *of, const st_gpu_step *step) {
     const st_gpu_layout *layout = &of->layout;
     const st_gpu_numbers *numbers = &step->numbers;
     const uint64_t first = layout->has_list ? layout->first_listed : layout->first_row;
     uint64_t rows = layout->output_rows;
     if (layout->has_list) rows = layout->listed_rows > 0 ? layout->listed_rows : (uint64_t)of->plan.request.rows;
-    for (uint64_t corner = 0; corner < 4; corner++) {
+    if (step->variant.offsets_64) check_offsets_64(of, step);
+    for (uint64_t corner = 0; corner < 4 && !step->variant.offsets_64; corner++) {
         const uint64_t row = first + corner / 2 * (rows - 1), col = numbers->first_col + corner % 2 * (numbers->cols - 1);
         check_bound(&step->input, step->variant.bits / 8,
                     layout->input_base + row * (uint64_t)layout->row_stride + col * (uint64_t)layout->col_stride,

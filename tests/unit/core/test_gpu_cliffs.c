@@ -169,8 +169,8 @@ static void test_a_software_driver_gives_a_short_row_one_thread(void **state) {
     assert_int_equal(default_of(24000, 256, 4, lavapipe).mk, ST_MK_WARP);
 }
 
-/* A thread counts the NaNs of a pixel only if one binding holds all its frames. */
-static void test_a_huge_stack_s_quantiles_take_the_filter(void **state) {
+/* A thread counts the NaNs of a pixel, however far apart its frames are. */
+static void test_a_huge_stack_s_quantiles_take_a_thread_for_each_pixel(void **state) {
     (void)state;
     for (int is_huge = 0; is_huge <= 1; is_huge++) {
         const int64_t pixels = is_huge ? 1 << 24 : 1 << 20;
@@ -181,7 +181,7 @@ static void test_a_huge_stack_s_quantiles_take_the_filter(void **state) {
         st_gpu_fallback(&plan.request, &plan.caps, &plan.choice);
         assert_true(st_runs_method(&plan.request, &plan.choice, "bisection"));
         st_gpu_plan_counting(&plan);
-        assert_int_equal(plan.choice.mk, is_huge ? ST_MK_SHARED : ST_MK_BITONIC);
+        assert_int_equal(plan.choice.mk, ST_MK_BITONIC);
     }
 }
 
@@ -202,7 +202,7 @@ int main(void) {
                                        cmocka_unit_test(test_the_filter_ends_where_the_manual_says),
                                        cmocka_unit_test(test_the_default_is_the_simulator_s_winner),
                                        cmocka_unit_test(test_a_software_driver_gives_a_short_row_one_thread),
-                                       cmocka_unit_test(test_a_huge_stack_s_quantiles_take_the_filter),
+                                       cmocka_unit_test(test_a_huge_stack_s_quantiles_take_a_thread_for_each_pixel),
                                        cmocka_unit_test(test_small_workgroups_are_slow)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

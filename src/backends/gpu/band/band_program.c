@@ -72,7 +72,9 @@ st_status st_gpu_compose_band(const st_band_request *request, int32_t two_passes
                                    .rows = request->rows,
                                    .cols = request->cols};
     const st_choice choice = {.wg = limits->invocations < THREADS ? (int32_t)limits->invocations : THREADS, .use_2ce = 1};
-    st_gpu_composer composer = {.request = &sweep, .choice = &choice, .limits = limits, .layout = layout, .program = program};
+    st_gpu_layout whole = *layout; /* no second program can take the rows beyond a slice */
+    whole.has_offsets_64 = limits->backend != 0 && layout->input_bytes > st_gpu_most_bound(limits);
+    st_gpu_composer composer = {.request = &sweep, .choice = &choice, .limits = limits, .layout = &whole, .program = program};
     program->count = 0;
     program->scratch_bytes = 0;
     if (layout->output_rows == 0) return ST_OK;

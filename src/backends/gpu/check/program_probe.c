@@ -74,6 +74,7 @@ static int has_the_kernels(const search *s, st_gpu_layout layout, uint64_t rows)
 int st_program_probe_of(const st_rank_request *request, const st_choice *choice, const st_gpu_opened *opened, const st_gpu_layout *layout,
                         st_gpu_program *program, st_program_probe *probe) {
     if (request->cols > ST_PROBE_MAX_COLS) return 0;
+    const int32_t has_offsets_64 = program->steps[0].variant.offsets_64;
     search s = {*request, choice, opened, program, st_program_hash(program)};
     s.request.outputs = ST_OUT_VALUES | ST_OUT_INDICES;
     s.request.index_dtype = ST_I64;
@@ -89,6 +90,7 @@ int st_program_probe_of(const st_rank_request *request, const st_choice *choice,
         lay_out(kind, probe);
         st_gpu_layout small = probe->layout;
         small.count_reads = layout->count_reads;
+        small.has_offsets_64 = has_offsets_64;
         small.windows = layout->windows;
         small.quantiles = probe->counts_nans ? &quantiles : NULL;
         uint64_t rows = layout->output_rows;

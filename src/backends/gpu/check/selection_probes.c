@@ -14,6 +14,7 @@
 #include "gpu/check/program_probe.h"
 #include "gpu/check/self_check.h"
 #include "gpu/select/fit.h"
+#include "gpu/select/kernel_family.h"
 #include "gpu_plan/planner.h"
 #include "rank/order.h"
 #include "rank/reference.h"
@@ -212,6 +213,22 @@ static st_status check_program(st_gpu_self *self, selection_probe *probe) {
     return st_gpu_self_check(self, probe->number, probe_similar_kernels, probe);
 }
 
+/* Where the driver allows it, compiles a program's kernels at once, before a probe or the call takes them one by one. */
+static st_status compile_program(st_gpu_self *self, const st_probed_selection *fitted, const st_gpu_selection *selection) {
+    if (self->calls->compile_ahead == NULL) return ST_OK;
+    const st_gpu_variant *variants[ST_GPU_MOST_STEPS + 1];
+    uint32_t count = 0;
+    for (; count < selection->scratch->count; count++) variants[count] = &selection->scratch->steps[count].variant;
+    if (selection->next_kernel != NULL) variants[count++] = selection->next_kernel;
+    bool has_stalled;
+    const st_status status = st_gpu_kernels_compile(self->calls->kernels(self->device), variants, count, &has_stalled);
+    if (status != ST_OK || !has_stalled || self->checks.is_probe) return status;
+    st_gpu_family family;
+    if (st_gpu_family_of(&fitted->plan, fitted->opened, &selection->layout, self->checks.is_enabled, &family))
+        self->calls->compile_ahead(self->device, &family);
+    return ST_OK;
+}
+
 /* Rows that do not fit one program are split into equal programs and a remainder. The caller reports those that fit none. */
 static st_status check_rows(st_gpu_self *self, const st_probed_selection *fitted, const st_gpu_selection *selection, uint64_t rows) {
     selection_probe probe = {*fitted, fitted->plan.request, selection->layout, selection->scratch, 0};
@@ -223,14 +240,16 @@ static st_status check_rows(st_gpu_self *self, const st_probed_selection *fitted
         if (st_gpu_compose_some(&probe.request, &fitted->plan.choice, fitted->opened, selection->is_packed, &probe.layout, probe.program))
             break;
         if (selection->is_packed) probe.request.rows = (int64_t)probe.layout.output_rows;
-        status = check_program(self, &probe);
+        status = compile_program(self, fitted, selection);
+        if (status == ST_OK && self->checks.is_enabled) status = check_program(self, &probe);
     }
     return status;
 }
 
 static st_status check_selection(st_gpu_self *self, const st_probed_selection *fitted, const st_gpu_selection *selection) {
     const uint64_t rows = selection->layout.output_rows, chunk = selection->chunk > 0 ? (uint64_t)selection->chunk : rows;
-    if (!self->checks.is_enabled || rows == 0 || st_request_width(&fitted->plan.request) == 0) return st_gpu_self_check_status(self);
+    const bool has_work = self->checks.is_enabled || self->calls->compile_ahead != NULL;
+    if (!has_work || rows == 0 || st_request_width(&fitted->plan.request) == 0) return st_gpu_self_check_status(self);
     st_status status = rows >= chunk ? check_rows(self, fitted, selection, chunk) : ST_OK;
     if (status == ST_OK) status = check_rows(self, fitted, selection, rows % chunk);
     return status == ST_OK ? st_gpu_self_check_status(self) : status;

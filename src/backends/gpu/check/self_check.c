@@ -137,6 +137,7 @@ static st_status fail_device(st_gpu_self *self, const char *fault) {
 
 static st_status run_probe(st_gpu_self *self, st_gpu_probe *probe, const void *argument, char fault[ST_PROBE_FAULT_BYTES]) {
     st_gpu_self gpu = {.host = self->host, .calls = self->calls, .device = self->device, .met = atomic_load(&self->met)};
+    gpu.checks.is_probe = 1;
     pthread_mutex_init(&gpu.tables_lock, NULL);
     const int32_t was_poisoning = st_set_buffer_poisoning(1);
     const st_status status = probe(&gpu, argument, fault);

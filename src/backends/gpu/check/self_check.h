@@ -49,15 +49,16 @@ void st_gpu_probe_data(uint64_t seed, void *memory, size_t bytes);
 
 typedef struct st_gpu_selection {
     const st_plan *plan;
-    st_gpu_layout layout;    /* as for st_gpu_compose_some, with all output rows */
-    int is_packed;           /* likewise */
-    int64_t chunk;           /* how many rows run at a time; 0: all */
-    st_gpu_program *scratch; /* overwritten */
+    st_gpu_layout layout;              /* as for st_gpu_compose_some, with all output rows */
+    int is_packed;                     /* likewise */
+    int64_t chunk;                     /* how many rows run at a time; 0: all */
+    st_gpu_program *scratch;           /* overwritten */
+    const st_gpu_variant *next_kernel; /* that the call runs afterward, and that can be compiled meanwhile; or NULL */
 } st_gpu_selection;
 
 /*
- * Fits a plan's Choice to the device, and checks the kernels that it will run. Avoids *avoided, to which self->met is added. If it could
- * not try the very kernels of a lane queue, st_gpu_findings says so afterward.
+ * Fits a plan's Choice to the device, and compiles and checks the kernels that it will run. Avoids *avoided, to which self->met is added.
+ * If it could not try the very kernels of a lane queue, st_gpu_findings says so afterward.
  */
 st_status st_gpu_fit_and_check(st_gpu_self *self, const st_gpu_opened *opened, const st_gpu_selection *selection, uint32_t *avoided,
                                st_choice *choice);

@@ -3,10 +3,9 @@
 #include "gpu/device/compiled_kernels.h"
 
 #include "base/fail.h"
+#include "base/fp_env.h"
 #include "base/memory.h"
 #include "gpu/text/kernel_dump.h"
-
-enum { MAX_WGSL = 1 << 17 }; /* bytes; twice the longest text */
 
 void st_gpu_kernels_open(const st_host *host, const st_gpu_compiler *compiler, void *device, st_gpu_kernels *kernels) {
     kernels->host = *host;
@@ -56,14 +55,14 @@ static st_gpu_compiled *unlink_oldest(st_gpu_kernels *kernels) {
 }
 
 static st_status compile(const st_gpu_kernels *kernels, st_gpu_compiled *kernel) {
-    char *bytes = st_allocate(&kernels->host, MAX_WGSL);
+    char *bytes = st_allocate(&kernels->host, ST_GPU_MAX_WGSL);
     if (bytes == nullptr) return st_fail(ST_E_MEMORY, "no memory for the text of a kernel");
-    const st_gpu_text wgsl = st_gpu_write(&kernel->variant, bytes, MAX_WGSL);
+    const st_gpu_text wgsl = st_gpu_write(&kernel->variant, bytes, ST_GPU_MAX_WGSL);
     kernel->name = wgsl.name;
     kernel->signature = wgsl.signature;
     st_status status = wgsl.status == ST_OK ? st_dump_text(kernel, "wgsl", bytes) : wgsl.status;
     if (status == ST_OK) status = kernels->compiler->compile(kernels->device, &wgsl, kernel);
-    st_release(&kernels->host, bytes, MAX_WGSL);
+    st_release(&kernels->host, bytes, ST_GPU_MAX_WGSL);
     return status;
 }
 
@@ -115,4 +114,59 @@ void st_gpu_kernel_give(st_gpu_kernels *kernels, st_gpu_compiled *kernel) {
     pthread_mutex_lock(&kernels->lock);
     kernel->users--;
     pthread_mutex_unlock(&kernels->lock);
+}
+
+/* ---- side by side ---- */
+
+enum { MAX_COMPILATIONS = 8 }; /* further kernels are compiled when they are taken */
+
+typedef struct compilation {
+    st_gpu_kernels *kernels;
+    const st_gpu_variant *variant;
+    void *thread;
+    bool has_thread, has_stalled;
+    st_status status;
+    char message[ST_MESSAGE_BYTES];
+} compilation;
+
+static void run_compilation(void *argument) {
+    ST_PLAIN_FLOATS;
+    compilation *job = argument;
+    st_gpu_compiled *kernel;
+    job->status = st_gpu_kernel_take(job->kernels, job->variant, false, &kernel);
+    st_message_copy(job->message);
+    job->has_stalled = job->status == ST_OK && !kernel->is_from_disk;
+    if (job->status == ST_OK) st_gpu_kernel_give(job->kernels, kernel);
+}
+
+static uint32_t find_missing(st_gpu_kernels *kernels, const st_gpu_variant *const *variants, uint32_t count, compilation *jobs) {
+    uint32_t found = 0;
+    pthread_mutex_lock(&kernels->lock);
+    for (uint32_t i = 0; i < count && found < MAX_COMPILATIONS; i++) {
+        bool is_missing = *link_to(kernels, variants[i]) == nullptr;
+        for (uint32_t j = 0; j < found; j++) is_missing &= memcmp(jobs[j].variant, variants[i], sizeof *variants[i]) != 0;
+        if (is_missing) jobs[found++] = (compilation){.kernels = kernels, .variant = variants[i]};
+    }
+    pthread_mutex_unlock(&kernels->lock);
+    return found;
+}
+
+st_status st_gpu_kernels_compile(st_gpu_kernels *kernels, const st_gpu_variant *const *variants, uint32_t count, bool *has_stalled) {
+    const st_host *host = &kernels->host;
+    compilation jobs[MAX_COMPILATIONS];
+    const uint32_t missing = find_missing(kernels, variants, count, jobs);
+    for (uint32_t i = 1; i < missing; i++)
+        jobs[i].has_thread = host->start_thread(host->user, &jobs[i].thread, run_compilation, &jobs[i]) == 0;
+
+    st_status status = ST_OK;
+    *has_stalled = false;
+    for (compilation *job = jobs; job < jobs + missing; job++) {
+        if (job->has_thread)
+            host->join_thread(host->user, job->thread);
+        else if (status == ST_OK)
+            run_compilation(job);
+        if (status == ST_OK && job->status != ST_OK) status = st_message_set(job->status, job->message);
+        *has_stalled |= job->has_stalled;
+    }
+    return status;
 }

@@ -11,12 +11,15 @@
 /* Beyond so many kernels that are not kept, the least recently used goes, unless all are in use. */
 enum { ST_GPU_MAX_KERNELS = 512, ST_GPU_KERNEL_BUCKETS = 256 };
 
+enum { ST_GPU_MAX_WGSL = 1 << 17 }; /* bytes; twice the longest text */
+
 typedef struct st_gpu_compiled {
     st_gpu_variant variant;
     const char *name; /* static */
     st_gpu_signature signature;
-    void *handles[2]; /* the driver's */
-    bool is_counted;  /* by the queue of the user's tensors, whose lock guards it */
+    void *handles[2];  /* the driver's */
+    bool is_from_disk; /* no compiler ran */
+    bool is_counted;   /* by the queue of the user's tensors, whose lock guards it */
     /* The rest is private to the cache. */
     struct st_gpu_compiled *next;
     bool is_ready, is_kept;
@@ -58,5 +61,11 @@ void st_gpu_kernels_close(st_gpu_kernels *kernels);
  */
 st_status st_gpu_kernel_take(st_gpu_kernels *kernels, const st_gpu_variant *variant, bool keep, st_gpu_compiled **kernel);
 void st_gpu_kernel_give(st_gpu_kernels *kernels, st_gpu_compiled *kernel);
+
+/*
+ * Compiles those of some variants that the device lacks, side by side. *has_stalled says whether a compiler ran. The driver's `compile`
+ * must be thread-safe. Errors as for st_gpu_kernel_take.
+ */
+st_status st_gpu_kernels_compile(st_gpu_kernels *kernels, const st_gpu_variant *const *variants, uint32_t count, bool *has_stalled);
 
 #endif

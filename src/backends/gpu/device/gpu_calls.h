@@ -90,6 +90,8 @@ typedef struct st_gpu_opened {
 enum { ST_GPU_COMPILER_KEY_BYTES = 300 };
 
 /* The driver's functions. Each takes the driver's device object first. Offsets and sizes of copies must be multiples of 4. */
+typedef struct st_gpu_family st_gpu_family; /* kernel_family.h */
+
 typedef struct st_gpu_calls {
     /* Opens the device if needed. Every execution calls this first. A failure is permanent. */
     st_status (*open)(void *device, st_gpu_opened *opened);
@@ -104,6 +106,12 @@ typedef struct st_gpu_calls {
     st_status (*compiler_key)(const void *device, char key[ST_GPU_COMPILER_KEY_BYTES]);
 
     st_gpu_kernels *(*kernels)(void *device);
+
+    /*
+     * Reports that a selection of this family had to wait for the compiler, and returns at once. NULL if kernels must be compiled one at a
+     * time, as on WebGPU, where a compilation holds the device's lock.
+     */
+    void (*compile_ahead)(void *device, const st_gpu_family *family);
 
     /* Allocates an unpooled buffer. Returns ST_E_CAPACITY above opened->buffer_bytes. Freeing is deferred while commands use the buffer. */
     st_status (*make)(void *device, uint64_t bytes, void **buffer);

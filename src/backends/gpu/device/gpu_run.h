@@ -25,6 +25,7 @@ typedef struct st_gpu_passes {
 /* The state of a device's self-check (self_check.h). */
 typedef struct st_gpu_checks {
     int is_enabled;
+    int is_probe;              /* this is the state of a probe, whose shapes are not the user's */
     _Atomic int skipped_lanes; /* the probe of a lane queue could not run */
     st_gpu_passes passed;
     _Atomic int32_t failure;          /* 0 until a probe fails */

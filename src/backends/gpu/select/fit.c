@@ -2,6 +2,8 @@
 /* fit.c - from a plan to a program that this device runs. */
 #include "gpu/select/fit.h"
 
+#include <stdlib.h>
+
 #include "base/fail.h"
 #include "gpu_plan/planner.h"
 #include "gpu_plan/substitutes.h"
@@ -27,8 +29,24 @@ static void size_packed(const st_rank_request *request, st_gpu_layout *layout) {
     layout->indices_bytes = request->outputs & ST_OUT_INDICES ? rows * layout->indices_stride * index_size : 0;
 }
 
+/*
+ * Where rows interleave, as along axis 0, a binding holds only a few of them, or a part of one. The dispatches for all of them would take
+ * minutes, and the host's memory.
+ */
+static st_status check_dispatches(const st_rank_request *request, const st_gpu_limits *limits, const st_gpu_layout *layout, uint64_t rows,
+                                  const st_gpu_program *program) {
+    enum { MAX_DISPATCHES = 1 << 16 };
+    const uint64_t row_bytes = (uint64_t)(request->cols * llabs(layout->col_stride) * st_dtype_size(request->dtype));
+    if (llabs(layout->col_stride) <= 1 || row_bytes <= st_gpu_most_bound(limits) || limits->backend != 0) return ST_OK;
+    const uint64_t rounds = layout->listed_rows > 0 ? (uint64_t)request->rows / layout->listed_rows : 1;
+    if (rows / layout->output_rows * program->count <= MAX_DISPATCHES / rounds) return ST_OK;
+    return st_fail(ST_E_UNSUPPORTED, "each strided row spans %llu bytes, and this GPU's kernels reach %llu; make the rows contiguous first",
+                   (unsigned long long)row_bytes, (unsigned long long)st_gpu_most_bound(limits));
+}
+
 st_status st_gpu_compose_some(const st_rank_request *request, const st_choice *choice, const st_gpu_opened *opened, int packed,
                               st_gpu_layout *layout, st_gpu_program *program) {
+    const uint64_t rows = layout->output_rows;
     if (layout->output_rows > 1)
         layout->output_rows = (uint64_t)st_gpu_rows_within_watchdog(request, choice, opened->limits.units, (int64_t)layout->output_rows);
     for (;;) {
@@ -38,6 +56,7 @@ st_status st_gpu_compose_some(const st_rank_request *request, const st_choice *c
             size_packed(request, layout);
         }
         const st_status status = st_gpu_compose(&some, choice, &opened->limits, layout, program);
+        if (status == ST_OK && layout->output_rows > 0) return check_dispatches(request, &opened->limits, layout, rows, program);
         if (status != ST_E_CAPACITY) return status;
         if (layout->output_rows == 1) break;
         layout->output_rows = (layout->output_rows + 1) / 2;

@@ -18,7 +18,7 @@ st_choice st_gpu_fit_to(const st_plan *plan, const st_gpu_limits *limits, uint32
 /*
  * Composes a program for layout->output_rows rows, or, where they do not fit or take too long, half as many, and so on: the layout
  * says how many it became. packed: the buffers are made for these rows, one after the other, and their sizes in the layout follow. With
- * one row left ST_E_UNSUPPORTED and the reason; others as st_gpu_compose.
+ * one row left, or on WebGPU if strided rows would take too many dispatches, ST_E_UNSUPPORTED and the reason; others as st_gpu_compose.
  */
 st_status st_gpu_compose_some(const st_rank_request *request, const st_choice *choice, const st_gpu_opened *opened, int packed,
                               st_gpu_layout *layout, st_gpu_program *program);

@@ -191,7 +191,7 @@ st_status st_gpu_run_with(st_gpu_self *self, const st_plan *plan, const st_gpu_w
     run.is_long = (uint64_t)(plan->request.cols * run.size) > run.opened.buffer_bytes;
     do {
         run.met = 0;
-        const st_gpu_selection selection = {plan, layout_of(&run, buffers->row_list_count), 1, run.chunk, &run.workspace->program};
+        const st_gpu_selection selection = {plan, layout_of(&run, buffers->row_list_count), 1, run.chunk, &run.workspace->program, NULL};
         status = st_gpu_fit_and_check(self, &run.opened, &selection, &run.avoided, &run.choice);
         if (status == ST_OK) status = run_chunks(&run);
         atomic_fetch_or(&self->met, run.met);

@@ -61,7 +61,7 @@ int64_t st_gpu_compose_interpolation(const st_gpu_quantiles *quantiles, int64_t 
         st_quantile_place_unchecked(request->method, quantiles->q[first + i], request->cols, &below, &above, &weight);
         parameters.quantiles[i].q = quantiles->q[first + i];
         parameters.quantiles[i].offset = offset_of(quantiles, first + i, below, above);
-        parameters.quantiles[i].number = (uint32_t)(first + i);
+        parameters.quantiles[i].number = (uint32_t)(quantiles->first + first + i);
     }
     ST_GPU_SET_OWN(step, parameters);
     return count;

@@ -13,6 +13,7 @@
 typedef struct st_gpu_quantiles {
     st_quantile_request request;
     const double *q;
+    int64_t first; /* the number of q[0] among the results, if these are a group of a call's quantiles */
     /* Windows of `width` ranks. In a row without NaN, each quantile's two neighbors are in one window. */
     st_gpu_windows windows;
     int64_t width;

@@ -73,7 +73,7 @@ static uint64_t rows_of_binding(const st_rank_request *request, const st_gpu_lim
     const uint64_t size = (uint64_t)st_dtype_size(request->dtype), aside = 2 * (uint64_t)limits->offset_alignment + 8;
     const uint64_t binding = st_gpu_most_bound(limits);
     const uint64_t across = (uint64_t)llabs(request->row_stride) * size, along = (uint64_t)(request->cols - 1) * (uint64_t)llabs(request->col_stride) * size;
-    if (input_bytes <= binding || across == 0) return 0;
+    if (input_bytes <= binding || across == 0 || st_gpu_reaches_any_offset(limits, request->col_stride)) return 0;
     return along + aside + size >= binding ? 1 : (binding - aside - size - along) / across + 1;
 }
 

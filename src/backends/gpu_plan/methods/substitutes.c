@@ -125,24 +125,13 @@ void st_gpu_fit_to_tensors(const st_device_info *device, uint32_t findings, st_p
 
 /* ---- quantiles ---- */
 
-static bool may_exceed_a_binding(int64_t cols, int64_t col_stride, st_dtype dtype) {
-    return (double)cols * fabs((double)col_stride) * (double)st_dtype_size(dtype) > INT32_MAX;
-}
-
-bool st_gpu_is_too_scattered(int64_t cols, int64_t col_stride, st_dtype dtype) {
-    return cols <= ST_GPU_MAX_NETWORK_COLS && may_exceed_a_binding(cols, col_stride, dtype);
-}
-
 void st_gpu_plan_counting(st_plan *plan) {
     const st_rank_request *request = &plan->request;
     const bool is_portable = plan->choice.mkd == ST_MKD_PORTABLE;
     const uint32_t traits = st_gpu_method_of_plan(plan)->traits;
     if (request->cols <= ST_GPU_MAX_NETWORK_COLS) {
         if (!(traits & ST_METHOD_THREAD_PER_ROW)) plan->choice = st_gpu_sized_choice(&st_gpu_bitonic_method, request, &plan->caps, 0);
-    } else if (traits & ST_METHOD_THREAD_PER_ROW) {
-        if (may_exceed_a_binding(request->cols, request->col_stride, request->dtype))
-            plan->choice = st_gpu_default_of(&st_gpu_filter_method, request, &plan->caps);
-    } else if (!(traits & ST_METHOD_COUNTS_NAN)) {
+    } else if (!(traits & (ST_METHOD_THREAD_PER_ROW | ST_METHOD_COUNTS_NAN))) {
         plan->choice = st_gpu_default_of(&st_gpu_radix_method, request, &plan->caps);
     }
     if (is_portable) plan->choice.mkd = ST_MKD_PORTABLE;

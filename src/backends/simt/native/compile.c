@@ -141,16 +141,51 @@ static st_status fail_with_log(const st_simt_device *device, void *program, cons
     return status;
 }
 
-static st_status compile(const st_simt_device *device, const char *name, const struct block *text, const struct target *target,
+/* A kernel's C++, and what goes with it. */
+struct source {
+    const char *name;
+    char entry[ENTRY_BYTES];
+    struct target target;
+    struct block text;
+    char key[ST_KERNEL_KEY_BYTES]; /* in the disk cache */
+};
+
+/* The caller releases the text, even after an error. */
+static st_status make_source(const st_simt_device *device, const st_gpu_text *wgsl, struct source *source) {
+    char made_by[ST_GPU_COMPILER_KEY_BYTES];
+    *source = (struct source){.name = wgsl->name};
+    name_entry(wgsl->name, wgsl->suffix, source->entry);
+    st_status status = choose_target(device, &source->target);
+    if (status == ST_OK) status = write_text(device, source->entry, wgsl, &source->text);
+    if (status != ST_OK) return status;
+    write_compiler_key(device, &source->target, made_by);
+    st_kernel_key(source->text.bytes, made_by, source->key);
+    return ST_OK;
+}
+
+static bool find_code(const st_simt_device *device, const struct source *source, struct block *code) {
+    return st_kernel_cache_find(&device->host, device->library->cache, source->key, &code->bytes, &code->size);
+}
+
+static void keep_code(const st_simt_device *device, const struct source *source, const struct block *code) {
+    st_kernel_cache_keep(&device->host, device->library->cache, source->key, code->bytes, code->size);
+}
+
+/* `cancellation` may be NULL. */
+static st_status compile(const st_simt_device *device, const struct source *source, const st_simt_cancellation *cancellation,
                          struct block *code) {
     const st_nvrtc_table *call = &device->compiler->call;
+    const struct target *target = &source->target;
+    const char *const name = source->name;
     const char *const options[] = {target->option, ST_SIMT_OPTION, target->lanes};
     const char *const compiler = device->compiler->name;
 
     void *program = NULL;
-    int error = call->program_make(&program, text->bytes, name, 0, NULL, NULL);
+    int error = call->program_make(&program, source->text.bytes, name, 0, NULL, NULL);
     if (error != 0) return st_fail(ST_E_MEMORY, "kernel %s: %s cannot begin: %s", name, compiler, call->error_text(error));
 
+    if (cancellation != NULL && device->compiler->set_flow_callback != NULL)
+        device->compiler->set_flow_callback(program, cancellation->cancels, cancellation->payload);
     error = call->compile(program, target->lanes[0] == '\0' ? 2 : 3, options);
     st_status status = error == 0 ? ST_OK : fail_with_log(device, program, name, error);
 
@@ -197,34 +232,24 @@ static int is_image_error(int error) {
 st_status st_simt_compile(void *argument, const st_gpu_text *wgsl, st_gpu_compiled *kernel) {
     st_simt_device *device = argument;
     const char *name = wgsl->name;
-    struct block text = {0};
+    struct source source;
     struct block code = {0};
-    struct target target;
-    char key[ST_KERNEL_KEY_BYTES], entry[ENTRY_BYTES];
     int error = ST_CUDA_NOT_READY; /* until a load has been attempted */
     const int64_t start = st_clock_ns();
 
-    name_entry(name, wgsl->suffix, entry);
-    st_status status = choose_target(device, &target);
-    if (status == ST_OK) status = write_text(device, entry, wgsl, &text);
-    if (status == ST_OK) status = st_dump_text(kernel, "cu", text.bytes);
+    st_status status = make_source(device, wgsl, &source);
+    if (status == ST_OK) status = st_dump_text(kernel, "cu", source.text.bytes);
 
-    /* Try the disk cache. */
-    if (status == ST_OK) {
-        char made_by[ST_GPU_COMPILER_KEY_BYTES];
-        write_compiler_key(device, &target, made_by);
-        st_kernel_key(text.bytes, made_by, key);
-        if (st_kernel_cache_find(&device->host, device->library->cache, key, &code.bytes, &code.size)) {
-            error = load(device, entry, &code, kernel);
-            if (error != ST_CUDA_SUCCESS) release(device, &code);
-        }
+    if (status == ST_OK && find_code(device, &source, &code)) {
+        error = load(device, source.entry, &code, kernel);
+        kernel->is_from_disk = error == ST_CUDA_SUCCESS;
+        release(device, &code);
     }
 
     /* Compile if the cache has no code, or if the driver rejected the cached code. */
     if (status == ST_OK && (error == ST_CUDA_NOT_READY || is_image_error(error))) {
-        status = compile(device, name, &text, &target, &code);
-        if (status == ST_OK && (error = load(device, entry, &code, kernel)) == ST_CUDA_SUCCESS)
-            st_kernel_cache_keep(&device->host, device->library->cache, key, code.bytes, code.size);
+        status = compile(device, &source, NULL, &code);
+        if (status == ST_OK && (error = load(device, source.entry, &code, kernel)) == ST_CUDA_SUCCESS) keep_code(device, &source, &code);
     }
 
     if (status == ST_OK && is_image_error(error))
@@ -234,10 +259,32 @@ st_status st_simt_compile(void *argument, const st_gpu_text *wgsl, st_gpu_compil
     else if (status == ST_OK)
         status = st_simt_answer(device, error, name);
 
-    release(device, &text);
+    release(device, &source.text);
     release(device, &code);
     device->compile_ns += st_clock_ns() - start;
     return status;
+}
+
+static bool is_cached(const st_simt_device *device, const struct source *source) {
+    struct block code;
+    const bool is_found = find_code(device, source, &code);
+    release(device, &code);
+    return is_found;
+}
+
+bool st_simt_compile_to_cache(const st_simt_device *device, const st_gpu_variant *variant, const st_simt_cancellation *cancellation) {
+    struct source source = {0};
+    struct block bytes, code = {0};
+    if (allocate(device, ST_GPU_MAX_WGSL, "the text", &bytes) != ST_OK) return false;
+    const st_gpu_text wgsl = st_gpu_write(variant, bytes.bytes, bytes.size);
+    const bool has_source = wgsl.status == ST_OK && make_source(device, &wgsl, &source) == ST_OK;
+    if (has_source && !is_cached(device, &source) && compile(device, &source, cancellation, &code) == ST_OK)
+        keep_code(device, &source, &code);
+    const bool is_there = has_source && is_cached(device, &source);
+    release(device, &code);
+    release(device, &source.text);
+    release(device, &bytes);
+    return is_there;
 }
 
 int64_t st_simt_compile_ns(const st_backend *backend) {

@@ -76,6 +76,7 @@ struct windowing {
     uint64_t base;                        /* the first output element */
     const st_gpu_windows *windows;        /* or NULL, */
     const st_gpu_row_quantiles *counting; /* likewise */
+    const st_gpu_variant *interpolation;  /* likewise */
 };
 
 /* Adds a plan's programs for all rows, as many as it takes. */
@@ -106,7 +107,7 @@ static st_status compose(st_simt_prepared *prepared, const st_gpu_opened *opened
         .quantiles = windowing.counting};
     const uint64_t most = st_gpu_most_bound(&opened->limits);
     prepared->is_sliced = layout.values_bytes > most || layout.indices_bytes > most;
-    const st_gpu_selection selection = {.plan = plan, .layout = layout, .scratch = &program};
+    const st_gpu_selection selection = {.plan = plan, .layout = layout, .scratch = &program, .next_kernel = windowing.interpolation};
     st_status status = st_gpu_fit_and_check(prepared->self, opened, &selection, &avoided, &choice);
     while (layout.first_row < rows && status == ST_OK) {
         layout.output_rows = rows - layout.first_row;
@@ -149,23 +150,30 @@ st_status st_simt_prepare(const st_backend *backend, const st_plan *plan, st_sim
     return hand_over(prepared, status, out);
 }
 
-st_status st_simt_prepare_quantiles(const st_backend *backend, const st_gpu_quantiles *quantiles, st_simt_prepared **out,
-                                    uint64_t *scratch_bytes) {
+static void reserve(uint64_t *reserved, uint64_t bytes) {
+    const uint64_t aligned = (bytes + STATE_BYTES - 1) / STATE_BYTES * STATE_BYTES;
+    if (aligned > *reserved) *reserved = aligned;
+}
+
+st_status st_simt_add_quantiles(const st_backend *backend, const st_gpu_quantiles *quantiles, st_simt_prepared **out,
+                                uint64_t *scratch_bytes) {
     const st_quantile_request *request = &quantiles->request;
     const int shares_passes = quantiles->is_shared && !(st_gpu_method_of_plan(&quantiles->plans[0])->traits & ST_METHOD_THREAD_PER_ROW);
     st_gpu_row_quantiles counting = quantiles->counting;
     st_gpu_opened opened;
-    st_simt_prepared *prepared;
-    st_status status = begin(backend, &opened, &prepared);
+    st_status status = *out == NULL ? begin(backend, &opened, out) : st_gpu_open(backend->self, &opened);
     if (status != ST_OK) return status;
+    st_simt_prepared *prepared = *out;
     const uint64_t selected = (uint64_t)(request->rows * quantiles->width) * quantiles->windows.count;
     prepared->request = quantiles->plans[0].request;
     prepared->result = st_quantile_dtype(request->dtype, request->method);
-    prepared->selected_bytes = (selected * (uint64_t)st_dtype_size(request->dtype) + STATE_BYTES - 1) / STATE_BYTES * STATE_BYTES;
-    prepared->counts_bytes = counting.windows > 0 ? (selected * sizeof(int64_t) + STATE_BYTES - 1) / STATE_BYTES * STATE_BYTES : 0;
+    reserve(&prepared->selected_bytes, selected * (uint64_t)st_dtype_size(request->dtype));
+    reserve(&prepared->counts_bytes, counting.windows > 0 ? selected * sizeof(int64_t) : 0);
+    const st_gpu_variant interpolation = st_gpu_interpolation_variant();
     struct windowing windowing = {.count = quantiles->is_shared ? quantiles->windows.count : 1,
                                   .windows = shares_passes ? &quantiles->windows : NULL,
-                                  .counting = counting.windows > 0 ? &counting : NULL};
+                                  .counting = counting.windows > 0 ? &counting : NULL,
+                                  .interpolation = &interpolation};
     for (; counting.window < quantiles->windows.count && status == ST_OK; counting.window += windowing.count) {
         windowing.base = st_gpu_window_base(quantiles, counting.window);
         status = compose(prepared, &opened, &quantiles->plans[counting.window], windowing);
@@ -176,7 +184,8 @@ st_status st_simt_prepare_quantiles(const st_backend *backend, const st_gpu_quan
         status = add_steps(prepared, &program);
     }
     *scratch_bytes = STATE_BYTES + prepared->selected_bytes + prepared->counts_bytes + prepared->scratch_bytes;
-    return hand_over(prepared, status, out);
+    if (status == ST_OK) st_simt_expect_caller(prepared->device);
+    return status;
 }
 
 st_status st_simt_prepare_kernel(const st_backend *backend, const st_gpu_variant *variant, st_simt_prepared **out) {

@@ -131,6 +131,7 @@ st_status st_simt_device_new(const st_host *host, st_simt_library *library, st_s
     pthread_mutex_init(&device->opening, NULL);
     pthread_mutex_init(&device->calls, NULL);
     pthread_mutex_init(&device->using, NULL);
+    pthread_mutex_init(&device->ahead.lock, NULL);
     st_gpu_kernels_open(host, &st_simt_kernel_compiler, device, &device->kernels);
     st_gpu_pool_open(host, &st_simt_maker, device, &device->pool);
     return ST_OK;
@@ -300,6 +301,7 @@ void st_simt_device_close(st_simt_device *device) {
     const st_host host = device->host;
     st_simt_library *library = device->library;
     const int left_behind = st_simt_is_left_behind(device);
+    st_simt_ahead_close(&device->ahead, &host, left_behind);
     st_simt_uploads_close(device);
     st_gpu_pool_close(&device->pool);
     if (left_behind) {

@@ -14,6 +14,7 @@
 #include <stdatomic.h>
 
 #include "gpu/device/buffer_pool.h"
+#include "simt/native/compile_ahead.h"
 #include "simt/native/simt_library.h"
 #include "simt/simt_backend.h"
 
@@ -62,6 +63,7 @@ struct st_simt_device {
 
     st_gpu_kernels kernels;
     _Atomic int64_t compile_ns;
+    st_simt_ahead ahead;
 };
 
 /* Creates a device without initializing CUDA. It retains the library until it is closed. Errors: ST_E_MEMORY. */

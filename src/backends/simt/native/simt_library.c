@@ -103,6 +103,7 @@ static st_status open_driver(const st_simt_settings *settings, st_simt_library *
     if (missing != NULL)
         return st_fail(ST_E_DEVICE, "libcuda has no %s: a driver for CUDA 12 or later has it (Debian: nvidia-driver)", missing);
     if (!find(handle, "cuEventElapsedTime_v2", &library->event_elapsed)) find(handle, "cuEventElapsedTime", &library->event_elapsed);
+    library->is_emulator = dlsym(handle, "hipInit") != NULL;
     void *lister = dlsym(handle, "nvmlInit_v2") != NULL ? handle : open_library("libnvidia-ml.so.1");
     if (lister == NULL)
         return st_fail(ST_E_DEVICE, "libnvidia-ml.so.1, which lists GPUs, not found: install NVIDIA's driver (containers: "
@@ -180,6 +181,7 @@ static st_status open_nvrtc(void *handle, st_simt_compiler *compiler) {
     if (missing != NULL) return st_fail(ST_E_DEVICE, "libnvrtc has no %s: version 12 or later has it", missing);
     if (compiler->call.version(&compiler->major, &compiler->minor) != 0)
         return st_fail(ST_E_DEVICE, "libnvrtc does not report its version");
+    find(handle, "nvrtcSetFlowCallback", &compiler->set_flow_callback);
     load_builtins(handle, compiler->major, compiler->minor);
     compiler->name = "NVRTC";
     return ST_OK;

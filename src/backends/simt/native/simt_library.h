@@ -15,6 +15,7 @@ typedef struct st_simt_compiler {
     const char *name; /* "NVRTC" or "HIPRTC"; NULL if not loaded */
     int major, minor;
     st_nvrtc_table call;
+    int (*set_flow_callback)(void *program, int (*cancels)(void *payload, void *reserved), void *payload); /* NULL before NVRTC 12.8 */
 } st_simt_compiler;
 
 /* The number of NVRTC versions that a process may need. Each supports only some GPUs. */
@@ -26,7 +27,7 @@ typedef struct st_simt_library {
     _Atomic int32_t users;
     const char *name; /* "CUDA" or "HIP" */
     int32_t is_hip;
-    int32_t is_emulator; /* it has both HIP and NVML, so its GPUs are not those that Linux lists */
+    int32_t is_emulator; /* it has the functions of both vendors, so its GPUs are not those that Linux lists */
     char version[24];    /* HIP's version, such as "6.2.60204"; "" if unknown */
     st_cuda_table cuda;  /* also holds the HIP equivalents, if any */
     int (*event_elapsed)(float *milliseconds, void *start, void *end); /* NULL if the driver lacks it, since only tuning needs it */
