@@ -437,6 +437,7 @@ static void test_what_faults_mean(void **state) {
                   {"cuLaunchKernel=226", ST_E_DEVICE, "was lost"},
                   {"cuEventQuery=721", ST_E_DEVICE, "was lost"},
                   {"cuEventRecord=810", ST_E_DEVICE, "was lost"},
+                  {"cuEventQuery=911", ST_E_DEVICE, "was lost"},
                   {"cuLaunchKernel=701", ST_E_UNSUPPORTED, "too many resources"},
                   {"cuInit=999", ST_E_DEVICE, "unknown error"}};
     int64_t indices[ROWS * K];

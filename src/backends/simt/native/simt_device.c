@@ -41,9 +41,12 @@ st_status st_simt_device_check(const st_simt_device *device) {
     return st_fail(ST_E_DEVICE, "device %s was lost: %s", device->info.id, lost == 2 ? device->why : "the cause is not known yet");
 }
 
-/* Errors after which every call of the context fails: the driver or its server was shut down, the GPU is gone, or a kernel ended it. */
+/*
+ * Errors after which every call of the context fails: the driver or its server was shut down, the GPU is gone, or a kernel ended it.
+ * Besides those, the list has each error for which cuda.h of CUDA 13.2 says that the process must be relaunched.
+ */
 static int is_final(int error) {
-    static const int final[] = {4, 46, 214, 226, 700, 702, 709, 710, 714, 715, 716, 717, 718, 719, 721, 810, 999};
+    static const int final[] = {4, 46, 214, 226, 700, 702, 709, 710, 714, 715, 716, 717, 718, 719, 721, 810, 911, 999};
     for (size_t i = 0; i < sizeof final / sizeof final[0]; i++)
         if (final[i] == error) return 1;
     return 0;
