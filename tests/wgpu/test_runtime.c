@@ -18,10 +18,14 @@
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/prctl.h>
+#endif
 
 #include "base/fail.h"
 #include "base/memory.h"
 #include "failing_host.h"
+#include "sanitized.h"
 #include "wgpu/native/device_state.h"
 #include "wgpu/native/record.h"
 
@@ -422,6 +426,35 @@ static void test_large_copies(void **state) {
     st_wgpu_device_close(device);
 }
 
+/* A staging buffer that is too large for wgpu's blocks of memory gets new pages each time, which cost more than the copy. */
+static void test_large_uploads_reuse_their_memory(void **state) {
+    (void)state;
+#if !defined(__linux__) || defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+    skip(); /* sanitizers touch new pages themselves */
+#else
+    enum { BYTES = 128 << 20, WARM_UPS = 2, UPLOADS = 4, MAX_NEW_BYTES = 64 << 20 };
+    st_wgpu_device *device = opened_device(NULL);
+    WGPUBuffer buffer;
+    char *bytes = calloc(1, BYTES), word[4];
+    assert_non_null(bytes);
+    assert_fine(st_wgpu_buffer_make(device, WGPUBufferUsage_CopySrc | WGPUBufferUsage_CopyDst, BYTES, &buffer));
+    assert_int_equal(prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0), 0); /* so that each fault is one page */
+
+    struct rusage before = {}, after;
+    for (int i = 0; i < WARM_UPS + UPLOADS; i++) {
+        if (i == WARM_UPS) getrusage(RUSAGE_SELF, &before);
+        assert_fine(st_wgpu_upload(device, buffer, 0, bytes, BYTES));
+        assert_fine(st_wgpu_download(device, buffer, 0, word, sizeof word));
+    }
+    getrusage(RUSAGE_SELF, &after);
+    assert_in_range((after.ru_minflt - before.ru_minflt) * sysconf(_SC_PAGESIZE), 0, MAX_NEW_BYTES);
+
+    free(bytes);
+    st_wgpu_buffer_free(device, buffer);
+    st_wgpu_device_close(device);
+#endif
+}
+
 static long resident_megabytes(void) {
     long pages = 0, resident = 0;
     FILE *file = fopen("/proc/self/statm", "r");
@@ -557,6 +590,7 @@ int main(void) {
                                        cmocka_unit_test(test_no_memory_of_the_host),
                                        cmocka_unit_test(test_a_device_is_lost_while_it_works),
                                        cmocka_unit_test(test_large_copies),
+                                       cmocka_unit_test(test_large_uploads_reuse_their_memory),
                                        cmocka_unit_test(test_many_small_copies),
                                        cmocka_unit_test(test_nothing_is_left),
                                        cmocka_unit_test(test_a_device_of_the_program)};

@@ -9,7 +9,11 @@
 #include "wgpu/native/device_state.h"
 #include "wgpu/wgpu_backend.h"
 
-static const uint64_t PIECE = (uint64_t)64 << 20; /* of a copy: what wgpu-native holds of it in host memory */
+/*
+ * Of a copy: what wgpu-native holds of it in host memory. The pieces that are in flight must fit into one block of wgpu's allocator, which
+ * keeps that block. Larger ones get new memory each time, and its page faults cost more than the copy (gfx-rs/wgpu#9123).
+ */
+static const uint64_t PIECE = (uint64_t)16 << 20;
 
 st_status st_wgpu_buffer_make(st_wgpu_device *device, WGPUBufferUsage usage, uint64_t bytes, WGPUBuffer *buffer) {
     const st_wgpu_opened *opened = &device->opened;
