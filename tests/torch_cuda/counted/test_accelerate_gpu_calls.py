@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """accelerate(gpu=True) and --accelerate-gpu: which calls they take, what those ask of the driver, and the report."""
 
+import gc
 import re
 import subprocess
 import sys
@@ -214,6 +215,20 @@ def test_pytorchs_own_allocator_running_out_counts_too(torch):
             torch.cuda.set_per_process_memory_fraction(1.0)
         assert not is_ours(lambda: x.topk(2000)) and is_ours(lambda: x.topk(5))
     assert "torch.topk (GPU) of shape [65536, 8192]: not accelerated: the GPU was out of memory in the first call" in handle.report()
+
+
+def test_varying_shapes_do_not_fill_the_host(torch):
+    x = torch.empty(30000, device="cuda")
+
+    def blocks_after(lengths):
+        for length in lengths:
+            x[:length].topk(1)
+        gc.collect()
+        return sys.getallocatedblocks()
+
+    with st.accelerate(gpu=True):
+        before = blocks_after(range(10000, 15000))
+        assert blocks_after(range(15000, 20000)) - before < 2500
 
 
 @pytest.mark.parametrize("call", [lambda x: x.topk(5, 0), lambda x: x.median(0), lambda x: x.quantile(0.3, 0)])

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import functools
 import itertools
+import types
 from collections.abc import Callable
 from typing import Any
 
@@ -26,7 +27,8 @@ _TOO_MANY = f"k is over {MAX_K:,}"
 _NEEDS_COPY = "the layout would need a copy"
 _NO_MEMORY = "the GPU was out of memory in the first call of this shape, dtype and k"
 _BACKEND = "hip" if torch.version.hip else "cuda"
-_has_fitted: dict[tuple[Any, ...], bool] = {}  # for each kind of call, whether the first one had enough memory
+_MAX_KINDS = 4096  # far more than lie between a call and its recomputation
+_declined_kinds: set[tuple[Any, ...]] = set()  # of calls whose first one ran out of memory
 
 
 # ---- The rule: each returns why PyTorch keeps a call, or "". They are flat, since short rows pay for every Python call ----
@@ -144,17 +146,25 @@ def _counting_compilation(name: str, on_engine: Callable[..., Any], x: Any, *arg
     return result
 
 
+@functools.lru_cache(_MAX_KINDS)
+def _history_of(kind: tuple[Any, ...]) -> types.SimpleNamespace:
+    """Return what is known of a kind of call. Only recent kinds are remembered, since a service may never stop meeting new shapes."""
+    return types.SimpleNamespace(has_fitted=False)
+
+
 def _within_memory(name: str, kind: tuple[Any, ...], run: Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
     """Run a call, unless the first of its kind ran out of memory. Later ones raise, since a recomputation must break ties alike."""
-    require(_has_fitted.get(kind, True), _NO_MEMORY)
+    require(kind not in _declined_kinds, _NO_MEMORY)
+    history = _history_of(kind)
     try:
         result = run(*args, **kwargs)
     except (MemoryError, torch.OutOfMemoryError) as error:
-        if _has_fitted.setdefault(kind, False):
+        if history.has_fitted:
             raise torch.OutOfMemoryError(f"{name} in SpiralTorch: {error}") from error
+        _declined_kinds.add(kind)
         counts.stay_off("GPU memory", f"{name} of shape {list(args[0].shape)}", _NO_MEMORY)
         raise Declined(_NO_MEMORY) from None
-    _has_fitted[kind] = True
+    history.has_fitted = True
     return result
 
 
