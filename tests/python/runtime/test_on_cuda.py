@@ -450,6 +450,9 @@ def test_what_a_capture_cannot_do_is_refused(driver):
     try:
         with pytest.raises(ValueError, match="x: its stream captures a graph"):
             st.band_compact(x, 0, 1)
+        for call in (lambda: st.topk(x, 2, nan="error"), lambda: st.median(x, 1, nan="error")):
+            with pytest.raises(st.Error, match='nan: "error" waits for the device, but the stream captures a graph'):
+                call()
         with pytest.raises(BufferError, match="cannot pass to another stream"):
             x.__dlpack__(stream=driver.consumer.value)
     finally:

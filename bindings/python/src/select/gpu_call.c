@@ -220,6 +220,9 @@ static st_status enqueue(st_context *engine, const cached_plan *cached, const op
     return status;
 }
 
+static const char waits_in_capture[] = "nan: \"error\" waits for the device, but the stream captures a graph; choose another policy, or "
+                                       "make the call outside the capture";
+
 static int launch(const st_py_state *state, st_context *engine, const question *asked, const cached_plan *cached, const operand *operands) {
     const st_py_array *used[2 * OPERANDS] = {NULL}; /* the callers' arrays, then the stages */
     st_memory_place places[2 * OPERANDS] = {{NULL, 0}};
@@ -242,7 +245,10 @@ static int launch(const st_py_state *state, st_context *engine, const question *
     PyThreadState *thread = PyEval_SaveThread(); /* a launch blocks if the stream's queue is full */
     if (status == ST_OK) status = enqueue(engine, cached, operands, places, places + OPERANDS, asked->quantiles == 0);
     PyEval_RestoreThread(thread);
-    if (status != ST_OK) st_py_raise(state, status);
+    if (status == ST_E_STATE && cached->prepared == NULL) /* the engine's advice is for C */
+        st_py_raise_error(state, status, waits_in_capture, NULL);
+    else if (status != ST_OK)
+        st_py_raise(state, status);
 
     for (int i = 0; i < 2 * OPERANDS; i++) st_memory_destroy(wrapped[i]);
     return st_py_gpu_retain(operands[INPUT].array, used, 2 * OPERANDS) < 0 || status != ST_OK ? -1 : 0;
