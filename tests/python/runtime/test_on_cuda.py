@@ -573,14 +573,23 @@ def test_plain_pairs_of_one_element_need_largest(driver):
     check(driver, st.merge([st.TopK(*pair) for pair in there], 1, offsets=[0, 1]), st.merge(parts, 1, offsets=[0, 1]))
 
 
-def test_merging_what_was_gathered_takes_one_launch(driver, monkeypatch):
+def test_merging_what_was_gathered(driver):
     x = numpy.random.default_rng(9).standard_normal((3, 80)).astype(numpy.float32)
     values, indices = (There(driver, numpy.stack(each)) for each in zip(*(st.topk(part, 4) for part in numpy.split(x, 8, 1)), strict=True))
-    launches, launch = [], st._engine._gpu_run_merge
-    monkeypatch.setattr(st._engine, "_gpu_run_merge", lambda *given: launches.append(launch(*given)))
-    merged = st.merge(zip(values, indices, strict=True), 4, offsets=range(0, 80, 10))
-    assert len(launches) == 1
-    check(driver, merged, st.topk(x, 4))
+    parts, offsets = list(zip(values, indices, strict=True)), range(0, 80, 10)
+    st.reload()
+    check(driver, st.merge(parts, 4, offsets=offsets), st.topk(x, 4))
+    assert sum("spiraltorch.merge" in repr(each) for each in st._engine._gpu_cache().values()) == 1  # and none that stages a part
+    for order in ([7, 6, 5, 4, 3, 2, 1, 0], [0, 1, 3, 2, 4, 5, 6, 7]):
+        check(driver, st.merge([parts[i] for i in order], 4, offsets=[offsets[i] for i in order]), st.topk(x, 4))
+    sliced = zip(*(There(driver, each.array[..., :2]) for each in (values, indices)), strict=True)
+    check(driver, st.merge(sliced, 2, offsets=offsets), st.topk(x, 2))
+
+
+@pytest.mark.parametrize("words, message", [({"sorted": False}, "sorted: "), ({"offsets": [2**62]}, "offsets: "), ({"nan": "omit"}, "nan")])
+def test_what_only_the_cpu_merges(driver, words, message):
+    with pytest.raises(ValueError, match=message):
+        st.merge([(There(driver, numpy.zeros(3, "f4")), There(driver, numpy.arange(3)))], 2, **words)
 
 
 def test_reload_applies_to_shapes_that_were_planned_before(driver):

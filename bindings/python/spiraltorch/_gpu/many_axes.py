@@ -7,7 +7,7 @@ from typing import Any
 
 from .. import _engine
 from .array import CudaArray
-from .views import _is_cupy, _is_tensor, _joined, _view, _Viewed
+from .views import _is_cupy, _is_on_gpu, _is_tensor, _joined, _view, _Viewed
 
 
 def _with_three_axes(x: Any, dim: int | None) -> tuple[Any, tuple[int, ...], tuple[int, ...]]:
@@ -54,3 +54,14 @@ def quantile(x: Any, q: Any, dim: Any = None, *, keepdim: Any = False, axis: Any
     found = _engine.quantile(x, q, 1, **options)
     kept = (1,) * (ndim - len(before) - len(after)) if (keepdim if keepdims is ... else keepdims) else ()
     return _reshaped(found, (*found.shape[:-2], *before, *kept, *after))
+
+
+def merge(parts: list[Any], k: int, largest: bool | None, is_sorted: bool, nan: Any, offsets: Any) -> Any:
+    batch, joined = _view(parts[0][0], "parts[0][0]").shape[:-1], []
+    for number, pair in enumerate(parts):
+        if not all(_is_on_gpu(each) and _view(each, f"parts[{number}]").shape[:-1] == batch for each in pair):
+            raise ValueError(f"parts[{number}]: must be on the device of parts[0][0], and may differ from it only in the last axis")
+        arrays = [_with_three_axes(each, -2)[0] for each in pair]
+        joined.append(_engine.TopK(*arrays) if isinstance(pair, _engine.TopK) else arrays)
+    found = _engine.merge(joined, k, largest, is_sorted, nan=nan, offsets=offsets)
+    return _engine.TopK(*(_reshaped(each, (*batch, k)) for each in found))

@@ -175,9 +175,9 @@ def _is_available(device: str) -> bool:
     return True
 
 
-def _read_input(x: object) -> Any:
+def _read_input(x: object, name: str) -> Any:
     """Return the view of x, or NotImplemented if the engine cannot use its device."""
-    return _view(x, "x") if _is_available(_device_of(x)) else NotImplemented
+    return _view(x, name) if _is_available(_device_of(x)) else NotImplemented
 
 
 def _read_beside(like: object, given: Any, name: str) -> _DeviceView:
@@ -187,6 +187,17 @@ def _read_beside(like: object, given: Any, name: str) -> _DeviceView:
         raise ValueError(f"{name}: is not on the device of x, {first.device}; move it there")
     seen = _view(given, name)
     pool.follow(first.device, first.stream, seen.stream)
+    return seen
+
+
+def _read_part(like: object, given: Any, name: str) -> _DeviceView:
+    """Read a further array of a merge. If the first array's stream cannot follow its stream, as in a capture, the host waits."""
+    first = _view(like, "x")
+    if not _is_on_gpu(given) or _device_of(given, first.device) != first.device:
+        raise ValueError(f"{name}: is not on the device of parts[0][0], {first.device}; move all to one device")
+    seen = _view(given, name)
+    if not pool.follow(first.device, first.stream, seen.stream):
+        pool.wait(first.device, seen.stream)
     return seen
 
 

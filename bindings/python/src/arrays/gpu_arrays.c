@@ -60,12 +60,20 @@ static int read_view(PyObject *view, const char *name, st_py_array *array) {
     return -1;
 }
 
-static PyObject *view_of_input(const void *object) { return ask("_read_input", PyTuple_Pack(1, object)); }
+typedef struct input {
+    PyObject *object;
+    const char *name;
+} input;
 
-int st_py_gpu_open_refused(PyObject *object, st_py_array *array) {
-    PyObject *view = st_py_answer_on_gpu(view_of_input, object);
+static PyObject *view_of_input(const void *argument) {
+    const input *given = argument;
+    return ask("_read_input", Py_BuildValue("(Os)", given->object, given->name));
+}
+
+int st_py_gpu_open_refused(PyObject *object, const char *name, st_py_array *array) {
+    PyObject *view = st_py_answer_on_gpu(view_of_input, &(input){object, name});
     if (view == NULL || PyTuple_Size(PyTuple_GetItem(view, SHAPE_FIELD)) <= ST_PY_MOST_DIMS)
-        return read_view(view, "x", array) < 0 ? -1 : 1;
+        return read_view(view, name, array) < 0 ? -1 : 1;
     Py_DECREF(view);
     return 0;
 }
@@ -78,6 +86,11 @@ static int open_beside_tensor(st_py_state *state, const st_py_array *like, PyObj
 int st_py_gpu_open_output(st_py_state *state, const st_py_array *like, PyObject *given, const char *name, st_py_array *array) {
     if (open_beside_tensor(state, like, given, array)) return 0;
     return read_view(ask("_read_output", Py_BuildValue("(OOs)", view_or_tensor(like), given, name)), name, array);
+}
+
+int st_py_gpu_open_part(st_py_state *state, const st_py_array *like, PyObject *given, const char *name, st_py_array *array) {
+    if (open_beside_tensor(state, like, given, array)) return 0;
+    return read_view(ask("_read_part", Py_BuildValue("(OOs)", view_or_tensor(like), given, name)), name, array);
 }
 
 static int upload_lengths(st_py_state *state, const st_py_array *like, PyObject *list, int64_t rows, int64_t cols, st_py_array *array) {
@@ -148,9 +161,30 @@ int st_py_gpu_retain(const st_py_array *like, const st_py_array *const *arrays, 
     return PyErr_Occurred() ? -1 : 0;
 }
 
-st_memory *st_py_gpu_memory_of(const st_py_array *array) {
-    PyObject *capsule = array->held == NULL ? Py_None : PyTuple_GetItem(array->held, MEMORY_FIELD);
-    return capsule == Py_None ? NULL : PyCapsule_GetPointer(capsule, ST_PY_GPU_MEMORY);
+st_status st_py_gpu_place(st_context *engine, const char *device, const st_py_array *array, st_memory_place *place, st_memory **wrapped) {
+    PyObject *own = array->held == NULL ? Py_None : PyTuple_GetItem(array->held, MEMORY_FIELD);
+    if (own != Py_None) { /* unlike wrapped memory, a graph keeps the engine's own alive */
+        *place = (st_memory_place){PyCapsule_GetPointer(own, ST_PY_GPU_MEMORY), 0};
+        return ST_OK;
+    }
+
+    uintptr_t first, last;
+    st_py_array_extent(array, &first, &last);
+    const st_status status = first == last ? ST_OK : st_gpu_wrap_unchecked(engine, device, (void *)first, last - first, wrapped);
+    *place = (st_memory_place){*wrapped, (uintptr_t)array->data - first};
+    return status;
+}
+
+int st_py_join_axes(int32_t dims, const int64_t *shape, const int64_t *strides, int64_t *count, int64_t *stride) {
+    int is_regular = 1;
+    *count = 1;
+    for (int32_t axis = dims; axis-- > 0;) {
+        if (shape[axis] == 1) continue;
+        if (*count == 1) *stride = strides[axis];
+        is_regular = is_regular && strides[axis] == *stride * *count;
+        *count *= shape[axis];
+    }
+    return is_regular;
 }
 
 st_py_gpu_id st_py_gpu_id_of(const st_py_array *array) {

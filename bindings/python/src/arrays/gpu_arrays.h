@@ -17,7 +17,10 @@
  * Returns 1; 0 if x has too many axes, and is left to ST_PY_GPU_MANY_AXES; or -1.
  */
 #define ST_PY_GPU_MANY_AXES "spiraltorch._gpu.many_axes"
-int st_py_gpu_open_refused(PyObject *object, st_py_array *array);
+int st_py_gpu_open_refused(PyObject *object, const char *name, st_py_array *array);
+
+/* Opens a further array of a merge, whose first array is `like`. */
+int st_py_gpu_open_part(st_py_state *state, const st_py_array *like, PyObject *given, const char *name, st_py_array *array);
 
 int st_py_gpu_open_output(st_py_state *state, const st_py_array *like, PyObject *given, const char *name, st_py_array *array);
 
@@ -37,8 +40,11 @@ int st_py_gpu_make(const st_py_state *state, const st_py_array *like, st_py_gpu_
 /* Call after the launches, also with an exception. Keeps the arrays' memory from being reused until they end. NULL entries are skipped. */
 int st_py_gpu_retain(const st_py_array *like, const st_py_array *const *arrays, int count);
 
-/* Returns the engine's own memory of an array, or NULL if it is another library's. */
-st_memory *st_py_gpu_memory_of(const st_py_array *array);
+/* Sets *place to the device memory and offset of an array's first element. The caller destroys *wrapped after the launches. */
+st_status st_py_gpu_place(st_context *engine, const char *device, const st_py_array *array, st_memory_place *place, st_memory **wrapped);
+
+/* Sets *count to the elements of some axes, and returns whether one stride reaches them in C order. With one element, *stride stays. */
+int st_py_join_axes(int32_t dims, const int64_t *shape, const int64_t *strides, int64_t *count, int64_t *stride);
 
 /* The engine's name of an array's device, such as "cuda:0". */
 typedef struct st_py_gpu_id {

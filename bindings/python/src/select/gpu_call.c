@@ -43,21 +43,6 @@ typedef struct cached_plan {
 
 /* ---- matrices ------------------------------------------------------------------------------------------------------------ */
 
-/* Whether one stride reaches the elements of axes [first, end) in C order. *stride stays if there is only one element. */
-static int join(const operand *each, int32_t first, int32_t end, int64_t *count, int64_t *stride) {
-    int is_regular = 1;
-    *count = 1;
-    for (int32_t after = end; after > first; after--) {
-        const int64_t length = each->shape[after - 1];
-        const int64_t step = each->strides[after - 1];
-        if (length == 1) continue;
-        if (*count == 1) *stride = step;
-        is_regular = is_regular && step == *stride * *count;
-        *count *= length;
-    }
-    return is_regular;
-}
-
 static void describe(operand *each, int role, const st_py_array *array, int32_t axis) {
     *each = (operand){.array = array};
     if (array == NULL) return;
@@ -76,9 +61,10 @@ static void describe(operand *each, int role, const st_py_array *array, int32_t 
     /* Try to merge the axes into the columns and the rows of one matrix. */
     const int32_t batch_dims = axis == ST_PY_FLAT ? 0 : array->dims - 1;
     each->col_stride = 1;
-    int is_matrix = join(each, batch_dims, each->dims, &each->cols, &each->col_stride);
+    int is_matrix =
+        st_py_join_axes(each->dims - batch_dims, each->shape + batch_dims, each->strides + batch_dims, &each->cols, &each->col_stride);
     each->row_stride = each->cols;
-    is_matrix &= join(each, 0, batch_dims, &each->rows, &each->row_stride);
+    is_matrix &= st_py_join_axes(batch_dims, each->shape, each->strides, &each->rows, &each->row_stride);
 
     /* The input may have any two strides. The other operands need contiguous rows that do not overlap. */
     each->is_staged = !is_matrix || each->is_narrowed || (role != INPUT && (each->col_stride != 1 || each->row_stride < each->cols));
@@ -173,19 +159,6 @@ static PyObject *find_plan(const st_py_state *state, st_py_context *context, con
 
 /* ---- launches ------------------------------------------------------------------------------------------------------------ */
 
-/* Sets *place to the device memory and offset of an array's first element. The caller destroys *wrapped after the launches. */
-static st_status place_of(st_context *engine, const question *asked, const st_py_array *array, st_memory_place *place,
-                          st_memory **wrapped) {
-    uintptr_t first, last;
-    *place = (st_memory_place){st_py_gpu_memory_of(array), 0};
-    if (place->memory != NULL) return ST_OK; /* unlike wrapped memory, a graph keeps it alive */
-
-    st_py_array_extent(array, &first, &last);
-    const st_status status = st_gpu_wrap_unchecked(engine, asked->device.text, (void *)first, last - first, wrapped);
-    *place = (st_memory_place){*wrapped, (uintptr_t)array->data - first};
-    return status;
-}
-
 /*
  * Enqueues the kernels and their copies, and needs no GIL. `own` locates the caller's arrays. `seen` locates what the engine reads and
  * writes: an operand's stage if it has one, and otherwise the caller's array.
@@ -237,7 +210,7 @@ static int launch(const st_py_state *state, st_context *engine, const question *
     /* Locate each array in device memory. An operand without a stage uses the caller's array in the stage's slot. */
     for (int i = 0; i < 2 * OPERANDS && status == ST_OK; i++) {
         if (used[i] != NULL)
-            status = place_of(engine, asked, used[i], &places[i], &wrapped[i]);
+            status = st_py_gpu_place(engine, asked->device.text, used[i], &places[i], &wrapped[i]);
         else if (i >= OPERANDS)
             places[i] = places[i - OPERANDS];
     }
@@ -328,8 +301,7 @@ PyObject *st_py_gpu_explain(st_py_state *state, const st_rank_request *request, 
     return found;
 }
 
-/* Waits for the device, and raises the error of nan="error" if x has a NaN. */
-static int refuse_nan(st_py_state *state, const st_py_array *x, int32_t axis, int64_t rows) {
+int st_py_gpu_refuse_nan(st_py_state *state, const st_py_array *x, int32_t axis, int64_t rows) {
     const int64_t shape[] = {rows, 1};
     operand operands[OPERANDS];
     st_py_array indices;
@@ -386,7 +358,7 @@ PyObject *st_py_gpu_quantiles(st_py_state *state, const st_py_job *work, const s
     const int64_t count = rows * work->count;
 
     /* Prepared quantiles cannot report a NaN, so nan="error" first runs a separate top-1 that can. */
-    if (work->nan == ST_QUANTILE_NAN_REFUSED && rows * cols > 0 && refuse_nan(state, x, axis, rows) < 0) return NULL;
+    if (work->nan == ST_QUANTILE_NAN_REFUSED && rows * cols > 0 && st_py_gpu_refuse_nan(state, x, axis, rows) < 0) return NULL;
 
     const int status =
         cols == 0 && count > 0 ? make_for_empty_rows(state, work, x, order, count, &values) : st_py_gpu_make(state, x, order, &values);

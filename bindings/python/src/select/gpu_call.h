@@ -12,6 +12,9 @@ int st_py_gpu_select(st_py_state *state, const st_rank_request *request, const s
 /* Returns what explain.h says of that selection. */
 PyObject *st_py_gpu_explain(st_py_state *state, const st_rank_request *request, const st_py_array *x, int32_t axis, int has_lengths);
 
+/* Waits for the device, and raises the error of nan="error" if x has a NaN. x must have elements, in `rows` rows along the axis. */
+int st_py_gpu_refuse_nan(st_py_state *state, const st_py_array *x, int32_t axis, int64_t rows);
+
 /* As st_py_reduce, for quantiles along one axis or all. */
 PyObject *st_py_gpu_quantiles(st_py_state *state, const st_py_job *work, const st_py_array *x, st_py_reduction reduction);
 

@@ -12,11 +12,9 @@
 #include "select/bounds.h"
 #include "spiraltorch/gpu.h"
 
-static const char merge_name[] = "spiraltorch.merge", fence_name[] = "spiraltorch.fence", memory_name[] = ST_PY_GPU_MEMORY;
+static const char fence_name[] = "spiraltorch.fence", memory_name[] = ST_PY_GPU_MEMORY;
 
 static void drop_memory(PyObject *capsule) { st_memory_destroy(PyCapsule_GetPointer(capsule, memory_name)); }
-
-static void drop_merge(PyObject *capsule) { st_gpu_merge_destroy(PyCapsule_GetPointer(capsule, merge_name)); }
 
 static void drop_fence(PyObject *capsule) { st_fence_destroy(PyCapsule_GetPointer(capsule, fence_name)); }
 
@@ -156,44 +154,6 @@ PyObject *st_py_gpu_export(PyObject *module, PyObject *arguments) {
     return capsule;
 }
 
-/* (device, largest, dtype, index dtype, nan, rows, k, row_stride, values_block, indices_block, widths, first columns) -> capsule */
-PyObject *st_py_gpu_prepare_merge(PyObject *module, PyObject *arguments) {
-    st_py_state *state = st_py_state_of(module);
-    const char *device, *dtype, *index_dtype;
-    int is_largest;
-    long long rows, k, row_stride, values_block, indices_block;
-    PyObject *nan, *widths, *firsts;
-    if (!PyArg_ParseTuple(arguments, "spssOLLLLLO!O!", &device, &is_largest, &dtype, &index_dtype, &nan, &rows, &k, &row_stride,
-                          &values_block, &indices_block, &PyTuple_Type, &widths, &PyTuple_Type, &firsts))
-        return NULL;
-    const size_t parts = (size_t)PyTuple_Size(widths);
-    int64_t *numbers = PyMem_Calloc(2 * parts + (size_t)PyTuple_Size(firsts), sizeof *numbers);
-    if (numbers == NULL) return PyErr_NoMemory();
-    st_gpu_merge_request request = {.struct_size = sizeof request,
-                                    .kind = is_largest ? ST_TOPK : ST_BOTTOMK,
-                                    .dtype = st_dtype_from_name(dtype),
-                                    .index_dtype = st_dtype_from_name(index_dtype),
-                                    .parts = (int32_t)parts,
-                                    .rows = rows,
-                                    .k = k,
-                                    .widths = numbers,
-                                    .first_columns = numbers + parts,
-                                    .row_stride = row_stride,
-                                    .values_block = values_block,
-                                    .indices_block = indices_block};
-    const int is_read = st_py_read_word(nan, "nan", st_py_nan_words, &request.nan_rule) == 0 &&
-                        st_py_read_integers(widths, "widths", numbers) == 0 && st_py_read_integers(firsts, "offsets", numbers + parts) == 0;
-    st_py_context *context = is_read ? st_py_context_enter_resident(state) : NULL;
-    st_gpu_merge *merge = NULL;
-    PyThreadState *thread = PyEval_SaveThread();
-    const st_status status = context != NULL ? st_gpu_prepare_merge(st_py_context_engine(context), device, &request, &merge) : ST_OK;
-    PyEval_RestoreThread(thread);
-    PyMem_Free(numbers);
-    PyObject *capsule = context != NULL && leave(state, context, status) == 0 ? PyCapsule_New(merge, merge_name, drop_merge) : NULL;
-    if (capsule == NULL) st_gpu_merge_destroy(merge);
-    return capsule;
-}
-
 /*
  * What is given for an array, (memory, bytes, offset), as a place: memory is an address, or what _gpu_memory made. bytes 0: there is none.
  * *wrapped is to be destroyed behind the run.
@@ -232,32 +192,6 @@ PyObject *st_py_gpu_download(PyObject *module, PyObject *arguments) {
     st_memory_destroy(wrapped);
     if (leave(state, context, status) < 0) Py_CLEAR(copy);
     return copy;
-}
-
-/* (merge, device, stream, the parts' values and indices, values, indices) */
-PyObject *st_py_gpu_run_merge(PyObject *module, PyObject *arguments) {
-    enum { PLACES = 4 };
-    st_py_state *state = st_py_state_of(module);
-    PyObject *capsule, *given[PLACES];
-    const char *device;
-    unsigned long long stream;
-    if (!PyArg_ParseTuple(arguments, "OsKO!O!O!O!", &capsule, &device, &stream, &PyTuple_Type, &given[0], &PyTuple_Type, &given[1],
-                          &PyTuple_Type, &given[2], &PyTuple_Type, &given[3]))
-        return NULL;
-    const st_gpu_merge *merge = PyCapsule_GetPointer(capsule, merge_name);
-    st_py_context *context = merge == NULL ? NULL : st_py_context_enter_resident(state);
-    if (context == NULL) return NULL;
-    st_memory_place places[PLACES] = {{NULL, 0}};
-    st_memory *wrapped[PLACES] = {NULL};
-    st_status status = ST_OK;
-    for (int i = 0; i < PLACES && status == ST_OK; i++)
-        status = place(st_py_context_engine(context), device, given[i], &places[i], &wrapped[i]);
-    const st_gpu_merge_buffers buffers = {sizeof buffers, places[0], places[1], places[2], places[3]};
-    PyThreadState *thread = PyEval_SaveThread();
-    if (status == ST_OK) status = st_gpu_run_merge(merge, &buffers, (void *)(uintptr_t)stream);
-    PyEval_RestoreThread(thread);
-    for (int i = 0; i < PLACES; i++) st_memory_destroy(wrapped[i]);
-    return leave(state, context, status) < 0 ? NULL : Py_NewRef(Py_None);
 }
 
 /* Converts a band's starts to int64 counts on the host, and uploads those. `sizes` has room for the counts, and then the starts. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: AGPL-3.0-or-later */
-/* gpu_select.h - what spiraltorch/_gpu needs of the engine for its pool, and for merges and bands of GPU arrays. */
+/* gpu_select.h - what spiraltorch/_gpu needs of the engine for its pool, and for bands of GPU arrays. */
 #ifndef ST_PY_GPU_SELECT_H
 #define ST_PY_GPU_SELECT_H
 
@@ -13,8 +13,6 @@ PyObject *st_py_gpu_wait(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_memory(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_download(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_export(PyObject *module, PyObject *arguments);
-PyObject *st_py_gpu_prepare_merge(PyObject *module, PyObject *arguments);
-PyObject *st_py_gpu_run_merge(PyObject *module, PyObject *arguments);
 PyObject *st_py_gpu_band(PyObject *module, PyObject *arguments);
 
 #endif

@@ -8,12 +8,14 @@
 #include <string.h>
 
 #include "arrays/adapter.h"
+#include "arrays/gpu_arrays.h"
 #include "arrays/order_marks.h"
 #include "arrays/outcomes.h"
 #include "common/arguments.h"
 #include "common/callbacks.h"
 #include "common/failing.h"
 #include "common/narrow.h"
+#include "select/gpu_merge.h"
 #include "select/omission.h"
 
 enum { VALUES = 0, INDICES = 1, PAIR = 2 };
@@ -41,19 +43,24 @@ typedef struct merging {
     int omits_nan;
     int lacks_largest, lacks_nan; /* the caller has left them out, so the parts must agree with their defaults */
     int has_result;               /* a part is a result, such as a TopK, which remembers its order */
-    int is_on_gpu;                /* 1 if importing an array failed because it is on a GPU */
+    int has_many_axes;            /* the first array is on a GPU, and is left to ST_PY_GPU_MANY_AXES */
 } merging;
 
 static const char needs_largest[] = "largest: is required, because a part has the smallest values, as those of nearest and bottomk do; "
                                     "pass largest=False for the smallest, or largest=True";
 
+static const char shows_no_order[] = "largest: is required, because plain pairs of one element do not show their order; pass "
+                                     "largest=False for the smallest, as for nearest and bottomk, or largest=True";
+
+static int refuse(const char *message) {
+    PyErr_SetString(PyExc_ValueError, message);
+    return -1;
+}
+
 /* Raises ValueError and returns -1 if one of the pairs is marked as ascending. */
 static int refuse_ascending(const st_py_state *state, PyObject *pairs) {
-    for (Py_ssize_t i = 0; i < PyList_Size(pairs); i++) {
-        if (!st_py_has_order_mark(PyList_GetItem(pairs, i), ST_PY_INTERNED(state, _ascends))) continue;
-        PyErr_SetString(PyExc_ValueError, needs_largest);
-        return -1;
-    }
+    for (Py_ssize_t i = 0; i < PyList_Size(pairs); i++)
+        if (st_py_has_order_mark(PyList_GetItem(pairs, i), ST_PY_INTERNED(state, _ascends))) return refuse(needs_largest);
     return 0;
 }
 
@@ -85,6 +92,20 @@ static int check_dtype(const merging *made, int which, const char *name, st_dtyp
     return -1;
 }
 
+/* The first array decides whether the merge runs on a GPU. Returns -1 without an exception if that array has too many axes. */
+static int open_array(st_py_state *state, merging *made, PyObject *object, const char *name, st_py_array *array) {
+    const st_py_array *first = &made->parts[0].arrays[VALUES];
+    if (array != first && first->is_on_gpu) return st_py_gpu_open_part(state, first, object, name, array);
+    if (array == first && st_py_torch_open_on_gpu(state, object, array)) return 0;
+    if (st_py_array_import(state, object, name, 0, array) == 0) return 0;
+    if (!array->is_on_gpu) return -1;
+    if (array != first) return refuse("parts: some are on a GPU, and parts[0][0] is not; move all to one device");
+
+    const int found = st_py_gpu_open_refused(object, name, array);
+    made->has_many_axes = found == 0;
+    return found == 1 ? 0 : -1;
+}
+
 static int read_pair(st_py_state *state, merging *made, int32_t number, PyObject *pair) {
     part *to = &made->parts[number];
     if (!(PyTuple_Check(pair) || PyList_Check(pair)) || PySequence_Size(pair) != PAIR) {
@@ -97,13 +118,11 @@ static int read_pair(st_py_state *state, merging *made, int32_t number, PyObject
         char name[32];
         snprintf(name, sizeof name, "parts[%d][%d]", number, which);
         to->objects[which] = PySequence_GetItem(pair, which);
-        if (to->objects[which] == NULL || st_py_array_import(state, to->objects[which], name, 0, &to->arrays[which]) < 0) {
-            made->is_on_gpu = to->arrays[which].is_on_gpu;
-            return -1;
-        }
+        if (to->objects[which] == NULL || open_array(state, made, to->objects[which], name, &to->arrays[which]) < 0) return -1;
         if (check_dtype(made, which, name, to->arrays[which].dtype) < 0 || check_shape(made, number, name, &to->arrays[which]) < 0)
             return -1;
     }
+    made->widths[number] = to->arrays[VALUES].shape[to->arrays[VALUES].dims - 1];
     return 0;
 }
 
@@ -275,8 +294,7 @@ static int has_only_single_elements(const merging *made) {
  */
 static st_status check_order(const merging *made) {
     if (made->lacks_largest && !made->has_result && made->request.k > 0 && has_only_single_elements(made))
-        return st_backend_fail(ST_E_ARGUMENT, "largest: is required, because plain pairs of one element do not show their order; pass "
-                                              "largest=False for the smallest, as for nearest and bottomk, or largest=True");
+        return st_backend_fail(ST_E_ARGUMENT, shows_no_order);
 
     const int checks_nan = made->lacks_nan && made->request.descending && may_have_nan(made);
     const int64_t size = st_dtype_size(made->request.dtype);
@@ -302,7 +320,6 @@ static st_status merge_rows(st_context *engine, merging *made, char *values, int
     st_status status = ST_OK;
     for (int32_t i = 0; i < made->request.parts; i++) {
         part *from = &made->parts[i];
-        made->widths[i] = from->arrays[VALUES].shape[from->arrays[VALUES].dims - 1];
         for (int which = VALUES; which < PAIR && status == ST_OK; which++) status = pack(from, which, made->rows * made->widths[i]);
     }
     if (status == ST_OK) status = check_order(made);
@@ -317,7 +334,33 @@ static st_status merge_rows(st_context *engine, merging *made, char *values, int
     return status;
 }
 
+/* Refuses what only the CPU can do. The order of the parts is not checked, since that would need their elements. */
+static int check_for_gpu(const merging *made) {
+    if (made->omits_nan) return st_py_refuse_omission_on_gpu("a part");
+    if (made->request.order != ST_SORTED) return refuse("sorted: on a GPU the result is sorted, whatever the parts are; leave it out");
+
+    int64_t filled_parts = 0;
+    bool shows_order = made->has_result;
+    for (int32_t i = 0; i < made->request.parts; i++) {
+        if (made->parts[i].offset >> 62 != 0) return refuse("offsets: on a GPU, each must be below 2**62");
+        filled_parts += made->widths[i] > 0;
+        shows_order |= made->widths[i] > 1;
+    }
+    return made->lacks_largest && made->request.k > 0 && filled_parts > 1 && !shows_order ? refuse(shows_no_order) : 0;
+}
+
+static int run_on_gpu(st_py_state *state, const merging *made, const st_py_array *values, const st_py_array *indices) {
+    if (check_for_gpu(made) < 0) return -1;
+    st_py_gpu_part *parts = malloc((size_t)made->request.parts * sizeof *parts);
+    if (parts == NULL) return st_py_no_memory();
+    for (int32_t i = 0; i < made->request.parts; i++) parts[i] = (st_py_gpu_part){made->parts[i].arrays, made->parts[i].offset};
+    const int status = st_py_gpu_merge(state, &made->request, parts, values, indices);
+    free(parts);
+    return status;
+}
+
 static int run(st_py_state *state, merging *made, const st_py_outcome *values, const st_py_outcome *indices) {
+    if (values->array.is_on_gpu) return run_on_gpu(state, made, &values->array, &indices->array);
     for (int32_t i = 0; i < made->request.parts; i++)
         for (int which = VALUES; which < PAIR; which++)
             if (st_py_array_check_same(state, &made->parts[i].arrays[which], "parts") < 0) return -1;
@@ -348,10 +391,6 @@ static PyObject *answer(st_py_state *state, merging *made) {
     if (are_filled && made->omits_nan) st_py_omit_nan(&values.array, &indices.array, like->dims - 1, 0);
     if (are_filled && like->library == ST_PY_NUMPY) st_py_pad(&values.array, &indices.array, like->dims - 1);
     return st_py_outcomes_close(state, like, state->topk, are_filled, (st_py_outcome *[]){&values, &indices, NULL});
-}
-
-static PyObject *merge_on_gpu(const void *arguments) {
-    return st_py_call_in("spiraltorch._gpu.merge", "_merge", (PyObject *)(uintptr_t)arguments, NULL);
 }
 
 /* As st_py_is_plain, for the arrays of all pairs. */
@@ -386,14 +425,10 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     const int is_plain = pairs == NULL ? -1 : are_plain_pairs(state, pairs);
     if (is_plain == 1 && read_parts(state, &made, pairs) == 0 && read_offsets(&made, offsets) == 0) result = answer(state, &made);
     PyObject *asked = NULL;
-    if (made.is_on_gpu && made.omits_nan) {
-        PyErr_Clear();
-        st_py_refuse_omission_on_gpu("a part");
-    } else if (is_plain == 0 || made.is_on_gpu) {
-        if (made.is_on_gpu && !made.lacks_largest) largest = is_largest ? Py_True : Py_False;
+    if (is_plain == 0 || made.has_many_axes)
         asked = Py_BuildValue("(OLOiOO)", pairs, (long long)made.request.k, largest, is_sorted, nan, offsets);
-    }
-    if (asked != NULL) result = is_plain == 0 ? st_py_hand_over("merge", asked, NULL) : st_py_answer_on_gpu(merge_on_gpu, asked);
+    if (asked != NULL)
+        result = is_plain == 0 ? st_py_hand_over("merge", asked, NULL) : st_py_call_in(ST_PY_GPU_MANY_AXES, "merge", asked, NULL);
     Py_XDECREF(asked);
     drop(&made);
     Py_XDECREF(pairs);

@@ -287,7 +287,7 @@ static PyObject *answer(PyObject *module, const question *asked) {
         return pass_on(asked, "spiraltorch.torch", "_pass_on"); /* an operator, which PyTorch sees: what it records is the selection itself */
     }
     if (made.x.torch_view == ST_PY_FOLLOWED) return refuse_gradient(asked);
-    const int is_open = failed && made.x.is_on_gpu ? st_py_gpu_open_refused(asked->x, &made.x) : found;
+    const int is_open = failed && made.x.is_on_gpu ? st_py_gpu_open_refused(asked->x, "x", &made.x) : found;
     if (is_open < 0) return NULL;
     if (is_open == 0) return pass_on(asked, ST_PY_GPU_MANY_AXES, asked->is_explained ? "explain" : "select");
     made.rows.gathered = NULL;

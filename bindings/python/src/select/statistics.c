@@ -254,7 +254,7 @@ static PyObject *quantile(PyObject *module, PyObject *const *values) {
         if (found == 1) result = answer_quantiles(state, &work, &x, values[WEIGHTS], &where, lead);
         else if (found == 0) result = has_weights ? Py_NewRef(Py_None) : answer_declined(state, &work, given, &column, &where, lead);
         st_py_table_close(&column);
-        const int is_open = found < 0 && x.is_on_gpu && !is_wider ? st_py_gpu_open_refused(given, &x) : -1;
+        const int is_open = found < 0 && x.is_on_gpu && !is_wider ? st_py_gpu_open_refused(given, "x", &x) : -1;
         if (is_open == 1) result = answer_on_gpu(state, &work, &x, &where, lead);
         if (is_open == 0) result = pass_on(state, ST_PY_GPU_MANY_AXES, "quantile", values);
     }
