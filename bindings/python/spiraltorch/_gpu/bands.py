@@ -70,8 +70,11 @@ def band_compact(x: Any, lower: Any, upper: Any, dim: Any = ..., *, device: Any 
     batch, axes, row = tuple(size for size, _ in others), _joined(others), (cols, col_stride if cols > 1 else 1)
     runs = list(_runs(seen, axes, row)) if math.prod(batch) > 0 else [(0, 0, _NOTHING)]  # an empty run validates the bounds
 
+    starts = _make(seen, (max(rows for _, rows, _ in runs) + 1,), "int32")
+
     def run(rows: int, *places: object) -> int:
-        return _engine._gpu_band(seen.device, seen.dtype, lower, upper, rows, cols, axes[-1][1], row[1], *places)
+        scratch = _part(starts, 0, rows + 1)
+        return _engine._gpu_band(seen.device, seen.dtype, lower, upper, rows, cols, axes[-1][1], row[1], scratch, *places)
 
     # The engine runs on a stream of its own. Both x and new memory are ready only when the caller's stream has come to them.
     counts = _make(seen, batch, "int64")

@@ -204,31 +204,30 @@ static st_status write_counts(const st_memory *starts, size_t rows, int64_t *siz
     return status;
 }
 
-static st_status run_band(st_context *engine, const char *device, const st_band_request *request, st_band_places *band,
-                          const st_memory_place *counts, int64_t *sizes, uint32_t *found) {
+static st_status run_band(st_context *engine, const st_band_request *request, const st_band_places *band, const st_memory_place *counts,
+                          int64_t *sizes, uint32_t *found) {
     const uint64_t last_start = (uint64_t)request->rows * sizeof *found;
-    st_status status = st_memory_create(engine, device, last_start + sizeof *found, &band->starts.memory);
-    if (status == ST_OK) status = st_band_compact_on(engine, request, band);
+    st_status status = st_band_compact_on(engine, request, band);
     if (status == ST_OK) status = st_memory_download(band->starts.memory, last_start, found, sizeof *found);
     if (status == ST_OK && counts->memory != NULL) status = write_counts(band->starts.memory, (size_t)request->rows, sizes, counts);
-    st_memory_destroy(band->starts.memory);
     return status;
 }
 
 /*
- * (device, dtype, lower, upper, rows, cols, row_stride, col_stride, input, counts, values, indices, capacity) -> the elements in the band.
- * To gather, capacity is their number. Any output may be absent. The input must be ready, and the call waits for the results.
+ * (device, dtype, lower, upper, rows, cols, row_stride, col_stride, starts, input, counts, values, indices, capacity) -> the elements in
+ * the band. To gather, capacity is their number. starts is scratch for rows + 1 words, at offset 0. Any output may be absent. All memory
+ * must be ready, and the call waits for the results.
  */
 PyObject *st_py_gpu_band(PyObject *module, PyObject *arguments) {
-    enum { INPUT, COUNTS, VALUES, INDICES, PLACES };
+    enum { STARTS, INPUT, COUNTS, VALUES, INDICES, PLACES };
     st_py_state *state = st_py_state_of(module);
     const char *device, *dtype;
     long long rows, cols, row_stride, col_stride, capacity;
     PyObject *lower, *upper, *given[PLACES];
     uint64_t bounds[2];
-    if (!PyArg_ParseTuple(arguments, "ssOOLLLLO!O!O!O!L", &device, &dtype, &lower, &upper, &rows, &cols, &row_stride, &col_stride,
-                          &PyTuple_Type, &given[INPUT], &PyTuple_Type, &given[COUNTS], &PyTuple_Type, &given[VALUES], &PyTuple_Type,
-                          &given[INDICES], &capacity) ||
+    if (!PyArg_ParseTuple(arguments, "ssOOLLLLO!O!O!O!O!L", &device, &dtype, &lower, &upper, &rows, &cols, &row_stride, &col_stride,
+                          &PyTuple_Type, &given[STARTS], &PyTuple_Type, &given[INPUT], &PyTuple_Type, &given[COUNTS], &PyTuple_Type,
+                          &given[VALUES], &PyTuple_Type, &given[INDICES], &capacity) ||
         st_py_read_bounds(lower, upper, st_dtype_from_name(dtype), &bounds[0], &bounds[1]) < 0)
         return NULL;
     if (rows == 0) return PyLong_FromLong(0);
@@ -247,9 +246,11 @@ PyObject *st_py_gpu_band(PyObject *module, PyObject *arguments) {
     if (sizes == NULL) PyErr_NoMemory();
     for (int i = 0; i < PLACES && status == ST_OK; i++) status = place(engine, device, given[i], &places[i], &wrapped[i]);
     if (status == ST_OK) {
-        st_band_places band = {sizeof band, places[INPUT], .values = places[VALUES], .indices = places[INDICES], .capacity = capacity};
+        const st_band_places band = {
+            sizeof band,         places[INPUT], .starts = places[STARTS], .values = places[VALUES], .indices = places[INDICES],
+            .capacity = capacity};
         PyThreadState *thread = PyEval_SaveThread();
-        status = run_band(engine, device, &request, &band, &places[COUNTS], sizes, &found);
+        status = run_band(engine, &request, &band, &places[COUNTS], sizes, &found);
         PyEval_RestoreThread(thread);
     }
     for (int i = 0; i < PLACES; i++) st_memory_destroy(wrapped[i]);
