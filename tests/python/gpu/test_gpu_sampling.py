@@ -32,6 +32,17 @@ def test_a_nucleus_needs_only_its_candidates(device, options):
     assert downloaded(lambda x: st.sample(x, seed=3, **options), logits_of(2, 30011, 4), device) < 0.1
 
 
+@pytest.mark.parametrize("filters", [{"top_k": 20}, {"top_p": 0.9}])
+def test_penalties_and_masks_are_those_of_each_row(device, filters):
+    logits = logits_of(4, 30011, 4)
+    tokens, mask = logits.topk(300).indices[:, ::2], logits.flip(0) > 0
+
+    def sample(x):
+        return st.sample(x, seed=3, generated=tokens.to(x.device), presence_penalty=1, leave_out=mask.to(x.device), **filters)
+
+    assert downloaded(sample, logits, device) < 0.1
+
+
 def test_only_a_flat_row_is_downloaded(device):
     logits = logits_of(4, 30011, 4)
     logits[2] /= 8

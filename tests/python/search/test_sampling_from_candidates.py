@@ -16,17 +16,26 @@ def random_case(random):
     logits = logits.round() if random.random() < 0.3 else logits
     logits[random.random(logits.shape) < random.choice([0, 0, 0.5, 0.97])] = -numpy.inf
     logits[:, :2] = [0, random.choice([1, 1, 1, numpy.inf])]
-    heavy = logits[0].argsort()[-8:].tolist()
+    heavy, own = logits[0].argsort()[-8:].tolist(), logits.argsort(1)[:, -12:]
+    mask = random.random(logits.shape) < random.choice([0.1, 0.995])
+    mask[:, 0] = False
+    own[own == 0] = -1  # padding; and token 0 is never banned
+    bans = [[token for token in heavy[-1:] if token > 0], own[:, ::2], mask, mask[0], [numpy.flatnonzero(row) for row in mask]]
+    biases = [{heavy[-2]: -20.0, 150: 9.0}, [{int(row[-1]) % vocabulary: -9.0, 3: 9.0} for row in own[1:]] + [None]]
+    texts = [[*heavy[2:], 77], numpy.tile(own, 2), [row[:number * 5] for number, row in enumerate(own)]]
     choices = {
         "temperature": random.choice([0, 0.3, 1, 1.5], rows),
         "top_k": random.choice([0, 0, 5, 40], rows),
         "min_p": random.choice([0, 1e-6, 0.05], rows),
         "min_p_last": True,
         "temperature_last": True,
-        "leave_out": heavy[-1:],
-        "logit_bias": {heavy[-2]: -20.0, 150: 9.0},
-        "generated": [*heavy[2:], 77],
+        "leave_out": bans[random.integers(len(bans))],
+        "logit_bias": biases[random.integers(len(biases))],
+        "generated": texts[random.integers(len(texts))],
+        "prompt": texts[random.integers(len(texts))],
         "presence_penalty": 3.0,
+        "frequency_penalty": random.choice([0, -2, 0.5], rows),
+        "repetition_penalty": random.choice([0.5, 1, 1.5], rows),
     }
     options = {name: each for name, each in choices.items() if random.random() < 0.3}
     options.update(top_p=random.choice([0, 0.5, 0.9, 0.99, 1], rows), seed=int(random.integers(99)))
@@ -74,7 +83,37 @@ def test_every_form_of_banned_tokens(form):
         numpy.testing.assert_array_equal(sampling.sample_with(numpy_library(), logits, (), options), st.sample(logits, **options))
 
 
-@pytest.mark.parametrize("wrong", [{"repetition_penalty": "a"}, {"leave_out": [True, [1, 2]]}, {"leave_out": [999]}, {"min_p": 2}])
+@pytest.mark.filterwarnings("ignore:invalid value:RuntimeWarning")
+def test_few_allowed_tokens_need_no_whole_row():
+    sizes = []
+    library = numpy_library()._replace(owns=lambda x: False, download=lambda x: (sizes.append(x.size), x)[1])
+    for biased in range(200):  # one of these is also the last candidate, as a hidden token
+        allowed = numpy.isin(range(800), [biased, 700, 799])
+        sampling.sample_with(library, numpy.zeros(800), (), {"top_p": 0.9, "leave_out": ~allowed, "logit_bias": {biased: 1.0}})
+    assert len(sizes) == 200 and max(sizes) < 400
+
+
+def test_the_logits_are_not_changed():
+    logits = numpy.arange(999.0)
+    sampling.sample_with(numpy_library(), logits, (), {"top_k": 2, "leave_out": [5], "logit_bias": {7: 1.0}})
+    assert (logits == numpy.arange(999.0)).all()
+
+
+def test_options_that_pytorch_could_not_upload_or_tell_apart():
+    torch = pytest.importorskip("torch")
+    logits = torch.arange(2000.0).reshape(2, 1000) % 7
+    twice = {torch.tensor(3): 2.0, torch.tensor(3): 2.0}
+    for options in ({"leave_out": numpy.broadcast_to(numpy.arange(1000)[::-1] > 500, (2, 1000))}, {"logit_bias": twice}):
+        found = sampling.sample_with(sampling.torch_library("cpu"), logits, (0,), options)
+        assert found.tokens.equal(st.sample(logits, 0, **options).tokens)
+
+
+WRONG = [{"repetition_penalty": "a"}, {"min_p": 2}, {"leave_out": [True, [1, 2]]}, {"leave_out": [999]}, {"leave_out": [-1]},
+         {"leave_out": numpy.zeros(998, bool)}, {"leave_out": numpy.zeros((2, 999), bool)}, {"prompt": [999]}, {"generated": [-2]},
+         {"logit_bias": {-1: 1.0}}, {"logit_bias": {1: numpy.nan}}, {"logit_bias": [{}, {}]}, {"logit_bias": []}, {"logit_bias": [3]}]
+
+
+@pytest.mark.parametrize("wrong", WRONG)
 def test_the_engine_names_an_invalid_option(wrong):
     with pytest.raises((TypeError, ValueError), match=next(iter(wrong))):
         sampling.sample_with(numpy_library(), numpy.arange(999.0), (), {"top_p": 0.9, **wrong})

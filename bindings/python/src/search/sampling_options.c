@@ -3,6 +3,7 @@
 #include "search/sampling_options.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/arguments.h"
 #include "common/callbacks.h"
@@ -219,6 +220,29 @@ int st_py_read_sampling(st_py_state *state, const st_py_sampling_words *given, i
         if (read_option(options[i].given, options[i].to, rows, &is_for_each) < 0) return -1;
     if (read_seeds(given->seed, rows, sampling) < 0 || read_leave_out(state, given->leave_out, rows, cols, to) < 0) return -1;
     return read_text(state, given, rows, cols, to) < 0 || read_biases(given->bias, rows, to) < 0 ? -1 : 0;
+}
+
+/* Returns the bytes of `count` integers. */
+static PyObject *bytes_of(const int64_t *numbers, int64_t count) {
+    return PyBytes_FromStringAndSize((const char *)numbers, (Py_ssize_t)count * (Py_ssize_t)sizeof *numbers);
+}
+
+PyObject *st_py_token_lists(PyObject *module, PyObject *arguments) {
+    st_py_state *state = st_py_state_of(module);
+    PyObject *given;
+    const char *name;
+    long long rows, cols;
+    if (!PyArg_ParseTuple(arguments, "OsLL", &given, &name, &rows, &cols)) return NULL;
+
+    const st_py_pickable tokens = {.name = name, .each = "row", .batch = rows, .length = cols};
+    st_py_picked picked;
+    PyObject *lists = NULL;
+    if ((strcmp(name, "leave_out") == 0 ? st_py_pick_filter : st_py_pick)(state, given, &tokens, &picked) == 0) {
+        PyObject *ends = picked.is_for_each ? bytes_of(picked.ends, rows) : bytes_of(&picked.count, 1);
+        lists = Py_BuildValue("(NN)", ends == NULL ? NULL : bytes_of(picked.numbers, picked.count), ends);
+    }
+    st_py_picked_free(&picked);
+    return lists;
 }
 
 void st_py_sampling_free(st_py_sampling *sampling) {

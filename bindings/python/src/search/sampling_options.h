@@ -27,4 +27,10 @@ typedef struct st_py_sampling {
 int st_py_read_sampling(st_py_state *state, const st_py_sampling_words *given, int64_t rows, int64_t cols, st_py_sampling *to);
 void st_py_sampling_free(st_py_sampling *sampling);
 
+/*
+ * _token_lists(given, name, rows, vocabulary): reads leave_out, prompt or generated as sample does, without checking the tokens' range.
+ * Returns the bytes of two int64 arrays: all tokens, and the end of each row's, or one end if the rows share them.
+ */
+PyObject *st_py_token_lists(PyObject *module, PyObject *arguments);
+
 #endif
