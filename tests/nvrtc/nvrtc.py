@@ -60,13 +60,16 @@ class Compiler:
         finally:
             self.library.nvrtcDestroyProgram(ctypes.byref(program))
 
-    def instructions(self, kernel):
-        """The kernel's SASS: lines of nvdisasm, labels among them."""
+    def listing(self, kernel):
+        """The kernel's SASS, as nvdisasm prints it."""
         with tempfile.NamedTemporaryFile(suffix=".cubin") as file:
             file.write(kernel.cubin)
             file.flush()
-            listing = subprocess.run([self.disassembler, "-c", file.name], stdout=subprocess.PIPE, text=True, check=True).stdout
-        return re.findall(r"^(\.L_\w+):|^\s+/\*[0-9a-f]{4,}\*/\s+(.+?) ;", listing, re.M)
+            return subprocess.run([self.disassembler, "-c", file.name], stdout=subprocess.PIPE, text=True, check=True).stdout
+
+    def instructions(self, kernel):
+        """The kernel's SASS: lines of nvdisasm, labels among them."""
+        return re.findall(r"^(\.L_\w+):|^\s+/\*[0-9a-f]{4,}\*/\s+(.+?) ;", self.listing(kernel), re.M)
 
 
 @dataclasses.dataclass
