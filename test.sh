@@ -43,7 +43,7 @@ all) labels='.*' ;;
     parts=$* labels=$(echo "$*" | tr ' ' '|')
     ;;
 esac
-if wanted structure released cli python wgpu gpu-sim examples mpi dask spark models web docs lint asan; then parts="$parts peers"; fi
+if wanted structure released cli python wgpu gpu-sim examples mpi dask spark models web docs lint nvrtc asan; then parts="$parts peers"; fi
 dependencies=$parts
 # Of `web`, `ci` has only the C tests in WebAssembly, which need no browser.
 if wanted web && [ "$labels" != ci ]; then dependencies="$dependencies chromium"; fi

@@ -73,7 +73,9 @@ else()
 endif()
 
 st_add_test(setup/nvrtc COMMAND sh tools/get_nvrtc.sh SETUP nvrtc)
-st_add_pytest(nvrtc/kernels ARGS tests/nvrtc PYTHON system SIZE ci NEEDS nvrtc COST 60)
+set(instruction_counts tests/nvrtc/test_instruction_counts.py) # needs PyTorch
+st_add_pytest(nvrtc/kernels ARGS tests/nvrtc --ignore=${instruction_counts} PYTHON system SIZE ci NEEDS nvrtc COST 60)
+st_add_pytest(nvrtc/instruction_counts ARGS ${instruction_counts} SIZE ci NEEDS nvrtc COST 30)
 
 set(wgpu_configs 20)
 if(DEFINED ENV{ST_TEST_WGPU_CONFIGS})

@@ -28,6 +28,10 @@ GENERATORS: dict[str, Callable[[torch.Tensor], torch.Tensor]] = {
     "ascending": lambda x: x.sort().values,
     "masked": lambda x: x.masked_fill(torch.rand_like(x) < 0.99, -math.inf),
     "softmax": lambda x: (2 * x).softmax(1),
+    "descending": lambda x: x.sort(descending=True).values,
+    "constant": lambda x: torch.full_like(x, 1.1),
+    "low-bits": lambda x: 1 + 1e-6 * x,
+    "sigmoid": lambda x: x.bfloat16().float().sigmoid(),
 }
 
 

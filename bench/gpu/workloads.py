@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The shapes that are timed on GPUs. This is the only list of them."""
+"""The shapes that are measured on GPUs. This is the only list of them."""
 
 from __future__ import annotations
 
@@ -28,9 +28,10 @@ class Workload:
 
     @classmethod
     def from_name(cls, name: str) -> Workload:
-        use, shape, k, dtype, data, layout = name.split("/")
+        """The dtype, the data and the layout may be left out, from the end."""
+        use, shape, k, *rest = name.split("/")
         rows, cols = shape.split("x")
-        return cls(use, int(rows), int(cols), int(k[1:]), dtype, data, layout)
+        return cls(use, int(rows), int(cols), int(k[1:]), *rest)
 
     @property
     def is_median(self) -> bool:
@@ -91,3 +92,9 @@ def _other_data() -> list[Workload]:
 
 
 ALL = _sampling() + _sparse_attention() + _routing() + _neighbors() + _huge_rows() + _medians() + _other_data()
+
+# The default of instructions/run.py: batches whose speed depends on their instruction counts, then greedy and top-k sampling.
+COUNTED = [Workload(MEDIANS, 32768, 1024, 0), Workload(MEDIANS, 16384, 4096, 0),
+           Workload(ROUTING, 131072, 256, 8), Workload(ROUTING, 131072, 128, 8, "bfloat16"),
+           Workload(PREFILL, 4096, 4096, 2048), Workload(PREFILL, 4096, 16384, 2048),
+           Workload(SAMPLING, 64, 128256, 1, data="logits"), Workload(SAMPLING, 64, 128256, 50, data="logits")]
