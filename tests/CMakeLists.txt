@@ -243,7 +243,7 @@ if(ST_BUILD_TESTS)
         target_compile_definitions(unit_test_shared_cases PRIVATE "ST_ROOT=\"${PROJECT_SOURCE_DIR}\"")
         if(TARGET simt)
             foreach(name IN ITEMS stand_in cuda gpu_allocations gpu_discovery kfd worst_case gpu_transforms gpu_merges gpu_ranks
-                    gpu_filter gpu_large_inputs gpu_sharing gpu_special_values gpu_streams resident_tuning)
+                    gpu_filter gpu_held gpu_large_inputs gpu_sharing gpu_special_values gpu_streams resident_tuning)
                 target_compile_definitions(simt_test_${name} PRIVATE "ST_SIMT_LIBRARY=\"$<TARGET_FILE:simt>\"")
                 add_dependencies(simt_test_${name} simt)
             endforeach()

@@ -45,9 +45,9 @@ endforeach()
 
 # ---- GPUs --------------------------------------------------------------------------------------------------------------
 if(TARGET simt)
-    st_add_cmocka(gpu-sim simt EXCEPT "gpu_(allocations|ranks|filter|large_inputs|special_values)|resident_tuning" SIZE quick COST 5)
+    st_add_cmocka(gpu-sim simt EXCEPT "gpu_(allocations|ranks|filter|held|large_inputs|special_values)|resident_tuning" SIZE quick COST 5)
     st_add_cmocka(gpu-sim simt ONLY gpu_allocations COST 10)
-    st_add_cmocka(gpu-sim simt ONLY "gpu_(ranks|filter|large_inputs)" SIZE ci COST 60 ENV ST_SIMT_ORDER=1)
+    st_add_cmocka(gpu-sim simt ONLY "gpu_(ranks|filter|held|large_inputs)" SIZE ci COST 60 ENV ST_SIMT_ORDER=1)
     st_add_cmocka(gpu-sim simt ONLY resident_tuning COST 60)
     st_add_cmocka(gpu-sim simt ONLY gpu_special_values SIZE ci COST 20)
     set(emulated ST_CUDA_LIBRARY=$<TARGET_FILE:simt> ST_NVRTC_LIBRARY=$<TARGET_FILE:simt> ST_HIP_LIBRARY=$<TARGET_FILE:simt>)

@@ -25,7 +25,7 @@ mkdir -p "$work/texts"
 printf '#include "gpu_plan/kernel.h"\nconst struct st_gpu_file st_gpu_files[] = {\n' >"$work/texts.new"
 for text in kernels/select/*/*.wgsl kernels/fft/*.wgsl kernels/view/*.wgsl; do
     name=$(basename "$text" .wgsl)
-    case $name in merge | offsets_64) continue ;; esac # the package runs neither merges nor bands, nor on CUDA
+    case $name in merge | offsets_64 | scan_lanes | team_lanes) continue ;; esac # the package runs neither merges nor bands, nor on CUDA
     sed -E -e 's, *//.*,,; s/^ *//; /^$/d' -e "$spaces" "$text" | sed -e :a -e "$braces" -e ta -e 'P;D' >"$work/texts/new"
     cmp -s "$work/texts/new" "$work/texts/$name.wgsl" || cp "$work/texts/new" "$work/texts/$name.wgsl"
     printf '{"%s.wgsl", (const char[]){\n#embed "texts/%s.wgsl"\n, 0}},\n' "$name" "$name"

@@ -137,6 +137,7 @@ ST_CONSTANT u32 countLeadingZeros(u32 a) {
     return count;
 }
 ST_FN vec4<u32> countOneBits(vec4<u32> a) { return {countOneBits(a.x), countOneBits(a.y), countOneBits(a.z), countOneBits(a.w)}; }
+ST_FN u32 firstLeadingBit(u32 a) { return 31 - __clz(a); }
 ST_FN u32 firstTrailingBit(u32 a) { return __ffs(a) - 1; }
 ST_FN u32 countTrailingZeros(u32 a) { return a == 0 ? 32 : __ffs(a) - 1; }
 ST_FN u32 reverseBits(u32 a) { return __brev(a); }
@@ -192,6 +193,25 @@ ST_FN vec2<u32> subgroupShuffleXor(vec2<u32> value, u32 distance) {
 ST_FN vec2<f32> subgroupShuffleXor(vec2<f32> value, u32 distance) {
     return {__shfl_xor_sync(ALL_LANES, value.x, distance), __shfl_xor_sync(ALL_LANES, value.y, distance)};
 }
+ST_FN u32 subgroupInclusiveAdd(u32 value) {
+#pragma unroll
+    for (u32 distance = 1; distance < ST_LANES; distance *= 2) {
+        const u32 other = subgroupShuffleUp(value, distance);
+        if (threadIdx.x % ST_LANES >= distance) value += other;
+    }
+    return value;
+}
+#if defined(__CUDA_ARCH__) && __CUDA_ARCH__ >= 800
+ST_FN u32 subgroupAdd(u32 value) { return __reduce_add_sync(ALL_LANES, value); }
+ST_FN u32 subgroupMin(u32 value) { return __reduce_min_sync(ALL_LANES, value); }
+#else
+ST_FN u32 subgroupAdd(u32 value) { return subgroupShuffle(subgroupInclusiveAdd(value), ST_LANES - 1); }
+ST_FN u32 subgroupMin(u32 value) {
+#pragma unroll
+    for (u32 distance = 1; distance < ST_LANES; distance *= 2) value = min(value, subgroupShuffleXor(value, distance));
+    return value;
+}
+#endif
 ST_FN u32 subgroupBroadcastFirst(u32 value) { return subgroupShuffle(value, 0); }
 ST_FN bool subgroupAny(bool value) { return __any_sync(ALL_LANES, value); }
 ST_FN vec4<u32> subgroupBallot(bool value) {

@@ -22,7 +22,13 @@ pytestmark = pytest.mark.skipif(shutil.which("g++") is None, reason="g++ is miss
 
 # For each workload, the most instructions per element, and the most on the integer pipe. A name may end in a kind of data.
 BOUNDS = {
-    "routing/4096x256/k8/float32": (95, 48),
+    "medians/32768x1024/k0/float32": (45, 20),
+    "medians/16384x4096/k0/float32": (40, 20),
+    "routing/131072x256/k8/float32": (36, 24),
+    "routing/131072x256/k8/float32/sigmoid": (36, 24),
+    "routing/131072x128/k8/bfloat16": (32, 20),
+    "prefill/4096x4096/k2048/float32": (42, 20),
+    "prefill/4096x16384/k2048/float32": (36, 18),
 }
 
 # Each thread stores its number, doubled if that is odd. The comments count the instructions that one warp issues.

@@ -18,8 +18,8 @@ def texts(tmp_path_factory):
     return sorted(folder.iterdir())
 
 
-def test_short_rows_by_hand(compiler, texts):
-    text = next(path for path in texts if "warp_row" in path.stem).read_text(encoding="utf-8")
+def test_short_rows(compiler, texts):
+    text = next(path for path in texts if "team_row" in path.stem).read_text(encoding="utf-8")
     kernel = compiler.compile(text, "sm_90")
     assert kernel.spilled == 0 and kernel.registers <= compile_kernels.MOST_REGISTERS, kernel.log
 
@@ -60,7 +60,7 @@ def test_the_filter_of_a_full_device(compiler, kinds, architecture):
 
 
 @pytest.mark.parametrize("name", ["network", "sort_count", "sort_scan", "sort_scatter", "wide_digits", "wide_windows", "wide_collect",
-                                  "interpolate", "held_row", "strided_copy", "bisection"])
+                                  "interpolate", "held_row", "held_ranks", "team_row", "reduction", "strided_copy", "bisection"])
 def test_medians_and_sorts_do_not_spill(compiler, kinds, name):
     paths = [path for path in kinds if path.stem.split("-")[1] == name]
     assert {compiler.compile(path.read_text(encoding="utf-8"), "sm_90").spilled for path in paths} == {0}
@@ -68,7 +68,7 @@ def test_medians_and_sorts_do_not_spill(compiler, kinds, name):
 
 def test_pascal(older_compiler, texts):
     """The compiler takes __grid_constant__ from Volta on."""
-    path = next(path for path in texts if "warp_row" in path.stem)
+    path = next(path for path in texts if "team_row" in path.stem)
     assert older_compiler.compile(path.read_text(encoding="utf-8"), "sm_61").registers <= compile_kernels.MOST_REGISTERS
 
 

@@ -31,7 +31,7 @@ def test_no_other_file_names_a_method():
     assert [file for file, path in outside.items() if names_a_method(file, path.read_text(encoding="utf-8"))] == []
 
 
-@pytest.mark.parametrize("text", ['#include "gpu_plan/methods/methods.h"', "&st_gpu_radix_method", '"cuda/warp_row"', "mk == ST_MK_WARP"])
+@pytest.mark.parametrize("text", ['#include "gpu_plan/methods/methods.h"', "&st_gpu_radix_method", '"cuda/team_row"', "mk == ST_MK_WARP"])
 def test_the_search_finds(text):
     assert names_a_method("src/backends/gpu/select/fit.c", text)
 

@@ -142,7 +142,7 @@ enum {
     SPILLS = ST_GPU_FILTER_SORTED_SPILLS,
     LISTS = ST_GPU_FILTER_READS_LISTS,
     MARKED = ST_GPU_FILTER_MARKED,
-    HELD = 1 << 30 /* the kernel is held_row.wgsl */
+    HELD = 1 << 30 /* the kernel is held_row.wgsl or held_ranks.wgsl */
 };
 
 static const struct form {
@@ -156,14 +156,14 @@ static const struct form {
     {ST_F32, 128, 9001, 0, 100, ST_NAN_LAST, LENGTHS, 1, SAMPLED},
     {ST_F32, 128, 9001, 8901, 9001, ST_NAN_LEAST, DOWN | LENGTHS, 1, SAMPLED}, /* from the far end */
     {ST_F32, 128, 9001, 8898, 8998, ST_NAN_LEAST, 0, 1, SAMPLED},
-    {ST_F32, 64, 1000, 499, 501, ST_NAN_GREATEST, LENGTHS, 1, 0},
-    {ST_F32, 32, 47, 23, 24, ST_NAN_LAST, 0, 1, 0},
+    {ST_F32, 64, 1000, 498, 503, ST_NAN_GREATEST, LENGTHS, 1, 0},
+    {ST_F32, 32, 47, 21, 26, ST_NAN_LAST, 0, 1, 0},
     {ST_F32, 256, 14001, 0, 2048, ST_NAN_GREATEST, DOWN | UNSORTED, 1, SAMPLED | SPILLS | MARKED},
     {ST_F32, 64, 16411, 8100, 8300, ST_NAN_GREATEST, TWO_PASSES | LENGTHS, 2, TWO_SIDED | LISTS},
     {ST_F32, 64, 16411, 8200, 8400, ST_NAN_LEAST, TWO_PASSES | DOWN, 2, TWO_SIDED | LISTS},
     {ST_F32, 64, 9001, 0, 3, ST_NAN_GREATEST, DOWN | TWO_PASSES, 2, SAMPLED | LISTS},
     {ST_F32, 8, 6007, 0, 300, ST_NAN_GREATEST, DOWN, 1, SAMPLED},
-    {ST_I32, 24, 12007, 6000, 6001, ST_NAN_GREATEST, UNSORTED, 1, TWO_SIDED | MARKED},
+    {ST_I32, 24, 8191, 4000, 4001, ST_NAN_GREATEST, UNSORTED, 1, TWO_SIDED | MARKED},
     {ST_BF16, 64, 9001, 0, 50, ST_NAN_GREATEST, DOWN | TWO_PASSES | UNSORTED | LENGTHS, 2, SAMPLED | LISTS},
     {ST_F16, 64, 12007, 5000, 5100, ST_NAN_LAST, DOWN, 1, TWO_SIDED},
     {ST_U16, 16, 5003, 0, 20, ST_NAN_GREATEST, STRIDED, 1, SAMPLED},
@@ -174,7 +174,7 @@ static const struct form {
     {ST_F64, 64, 700, 100, 600, ST_NAN_LEAST, UNSORTED, 1, MARKED},
     {ST_F32, 64, 9001, 8950, 8990, ST_NAN_GREATEST, TWO_PASSES | LONG_PIECES | LENGTHS, 2, 0},
     {ST_F32, 64, 250007, 0, 600, ST_NAN_GREATEST, DOWN | SMALL_BINDING, 5, SAMPLED},
-    {ST_F32, 256, 32769, 0, 1500, ST_NAN_LAST, UNSORTED, 1, SAMPLED | SPILLS}, /* one column too many for marks */
+    {ST_F32, 256, 32769, 0, 2000, ST_NAN_LAST, UNSORTED, 1, SAMPLED | SPILLS}, /* one column too many for marks */
     {ST_F16, 64, 16384, 9000, 9600, ST_NAN_GREATEST, UNSORTED | TWO_PASSES | LENGTHS, 2, TWO_SIDED | LISTS | MARKED},
     {ST_I32, 64, 9001, 8400, 8990, ST_NAN_GREATEST, UNSORTED | TWO_PASSES | LONG_PIECES, 2, MARKED},
     {ST_F32, 128, 4096, 0, 2048, ST_NAN_GREATEST, DOWN | UNSORTED, 1, HELD},
@@ -183,6 +183,10 @@ static const struct form {
     {ST_I32, 96, 1536, 0, 1535, ST_NAN_GREATEST, UNSORTED | STRIDED, 1, HELD},
     {ST_U8, 32, 255, 0, 1, ST_NAN_GREATEST, DOWN | UNSORTED | LENGTHS, 1, HELD},
     {ST_F32, 32, 1025, 0, 100, ST_NAN_GREATEST, DOWN | UNSORTED, 1, MARKED}, /* one column too many to hold */
+    {ST_F32, 32, 1024, 511, 513, ST_NAN_GREATEST, 0, 1, HELD},
+    {ST_F32, 128, 3001, 1499, 1503, ST_NAN_LEAST, DOWN | LENGTHS, 1, HELD},
+    {ST_F16, 64, 999, 996, 999, ST_NAN_LAST, DOWN | STRIDED, 1, HELD},
+    {ST_I8, 96, 700, 0, 2, ST_NAN_GREATEST, LENGTHS, 1, HELD},
 };
 
 st_gpu_case st_filter_form(int number) {
@@ -224,7 +228,7 @@ void st_check_filter_form(st_context *context, const char *device, int number) {
     const st_gpu_program *ran = st_gpu_case_check(context, device, &gpu_case);
     const uint32_t filters = st_gpu_dispatches_of(ran, "filter");
     const st_gpu_variant *last = &ran->steps[filters > 0 ? filters - 1 : 0].variant;
-    const uint32_t options = st_is_kernel(last, "held_row") ? HELD : last->options & (TWO_SIDED | SPILLS | LISTS | MARKED);
+    const uint32_t options = st_is_kernel(last, "held_row held_ranks") ? HELD : last->options & (TWO_SIDED | SPILLS | LISTS | MARKED);
     if (ran->count != forms[number].dispatches || options != forms[number].options || last->workgroup != (uint32_t)forms[number].threads)
         fail_msg("form %d has %u dispatches, options %u and %u threads", number, ran->count, options, last->workgroup);
 }

@@ -61,6 +61,9 @@ static const struct family {
     {"filter", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, 300, 0, 90, 0},
     {"filter", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 64}, 5003, 0, 20, 0}, /* with a sample */
     {"held_row", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 32}, 255, 0, 90, UNSORTED | NARROW},
+    {"held_ranks", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 32}, 255, 126, 128, NARROW},
+    {"team_row", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 32}, 100, 0, 7, NARROW},
+    {"reduction", {.mk = ST_MK_SHARED, .mkd = ST_MKD_FILTER, .wg = 32}, 1100, 0, 1, 0},
     {"heap", {.mk = ST_MK_SHARED, .mkd = ST_MKD_HEAP, .wg = 64}, 300, 0, 9, 0},
     {"kway", {.mk = ST_MK_SHARED, .mkd = ST_MKD_KWAY, .wg = 64}, 300, 0, 9, 0},
     {"queue_heap", {.mk = ST_MK_WARP, .mkd = ST_MKD_WARP_HEAP, .wg = 32, .kl = 1}, 300, 0, 9, WARPS},

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "gpu_filter.h"
+#include "gpu_held.h"
 #include "wgpu_devices.h"
 
 /* The state is a context, or NULL if there is no device. */
@@ -55,6 +56,11 @@ static void test_filter(void **state) {
     for (int number = 0; number < ST_FILTER_FORMS; number++) st_check_filter_form(*state, "wgpu:0", number);
 }
 
+static void test_held_kernels(void **state) {
+    if (*state == NULL) skip();
+    st_check_held_kernels(*state, "wgpu:0", 0);
+}
+
 static void test_special_values(void **state) {
     if (*state == NULL) skip();
     st_check_special_values(*state, "wgpu:0", 0);
@@ -64,6 +70,6 @@ int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_wide_selections), cmocka_unit_test(test_shared_windows),
                                        cmocka_unit_test(test_wide_sorts),      cmocka_unit_test(test_short_rows),
                                        cmocka_unit_test(test_bisected_rows),   cmocka_unit_test(test_filter),
-                                       cmocka_unit_test(test_special_values)};
+                                       cmocka_unit_test(test_held_kernels),    cmocka_unit_test(test_special_values)};
     return cmocka_run_group_tests(tests, open_context, close_context);
 }

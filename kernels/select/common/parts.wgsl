@@ -66,8 +66,11 @@ fn part_is_idle(number: u32) -> bool {
 // scratch. These are contiguous, because every piece but the last leaves exactly `kept` entries.
 fn part_numbered(number: u32) -> Part {
     var part: Part;
-    part.row = number / numbers.pieces;
-    part.piece = numbers.first_piece + number % numbers.pieces;
+    part.row = number;
+    if (numbers.pieces > 1u) { // a division takes 20 instructions
+        part.row = number / numbers.pieces;
+    }
+    part.piece = numbers.first_piece + number - part.row * numbers.pieces;
     part.output_row = numbers.first_row + part.row;
     part.input_row = part.output_row;
     if (flagged(FLAG_LIST)) {

@@ -115,8 +115,7 @@ static void test_a_rule_and_the_tuner_can_turn_handwritten_kernels_off(void **st
     static const struct {
         int64_t rows, cols, k;
         const char *rule, *handwritten, *portable;
-    } cases[] = {{65536, 256, 8, "mk: warp", "cuda/warp_row", "cuda/warp_heap"},
-                 {4096, 8192, 100, "mk: radix", "cuda/vector_radix", "cuda/radix"},
+    } cases[] = {{4096, 8192, 100, "mk: radix", "cuda/vector_radix", "cuda/radix"},
                  {1, 1 << 24, 100000, "mk: radix; u2: 1", "cuda/vector_radix_2pass", "cuda/radix_2pass"}};
     const st_device_caps caps = h200();
     const st_plan_place place = {.struct_size = sizeof place, .caps = &caps};

@@ -254,11 +254,18 @@ static void check_kernel(const selection *of, const st_gpu_variant *variant, con
         assert_int_equal(variant->workgroup % variant->lanes, 0);
         assert_true(capacity >= variant->workgroup / variant->lanes * kept + (uint64_t)variant->workgroup * variant->unroll);
     }
-    if (st_is_kernel(variant, "queue_heap queue_bitonic warp_row")) {
+    if (st_is_kernel(variant, "queue_heap queue_bitonic")) {
         assert_true(variant->lanes == of->limits.lanes && (uint64_t)variant->lanes * variant->queue >= kept);
         assert_int_equal(variant->workgroup % (variant->lanes * variant->parts), 0);
     }
-    if (st_is_kernel(variant, "warp_row")) assert_true(variant->unroll * variant->lanes >= numbers->full_cols);
+    if (st_is_kernel(variant, "team_row")) {
+        const uint32_t team = variant->workgroup / variant->parts;
+        assert_true(variant->bits <= 32 && team >= numbers->width && variant->unroll * team >= numbers->full_cols);
+        assert_in_range(variant->queue - (variant->bits == 32), numbers->width, 2 * numbers->width - 1);
+    }
+    if (st_is_kernel(variant, "held_ranks")) assert_true(numbers->width <= 4 && variant->unroll * variant->workgroup >= numbers->full_cols);
+    if (st_is_kernel(variant, "reduction")) assert_true(kept == 1 && variant->workgroup % 32 == 0);
+    if (st_is_kernel(variant, "team_row held_row held_ranks reduction")) assert_false(numbers->flags & ST_GPU_NUMBERS_REVERSED);
     if (st_is_kernel(variant, "network")) {
         assert_in_range(variant->unroll, numbers->full_cols, ST_GPU_MAX_NETWORK_COLS);
         if (capacity > 0) assert_false(of->layout.has_list || of->layout.has_lengths); /* staged rows are whole and adjacent */
@@ -318,7 +325,7 @@ static void test_random_selections(void **state) {
             count += at == count;
         }
     }
-    assert_int_equal(count, 25); /* all that selections have, except wide_windows */
+    assert_int_equal(count, 27); /* all that selections have, except wide_windows */
 }
 
 static void test_empty_selections_have_no_dispatch(void **state) {

@@ -544,7 +544,7 @@ static void test_texts_are_valid(void **state) {
         while (seen[first][0] != seen[i][0]) first++;
         kernels += first == i;
     }
-    assert_int_equal(kernels, 30); /* test_transform_program.c has the others */
+    assert_int_equal(kernels, 33); /* test_transform_program.c has the others */
 }
 
 int main(void) {

@@ -58,13 +58,19 @@ static int has_regret(point *at, const st_device_caps *caps) {
     return 1;
 }
 
-static int is_known_step(const point *before, const point *after, const st_device_caps *caps) {
+static int is_known_step(const point *before, const point *after) {
     /* The filter sorts its window in shared memory, so it ends at k = 5,792 with 48 KiB, and at 2,048 with 16. Radix select follows. */
     if (before->has_filter != after->has_filter) return 1;
-    /* On CUDA and HIP, a warp holds up to 16 columns in each lane. It sweeps a longer row, which takes about twice as long. */
-    const int64_t held_cols = 16 * (int64_t)caps->lanes;
-    const int outgrows_warp = before->request.cols <= held_cols && after->request.cols > held_cols && before->choice.mk == ST_MK_WARP;
-    if (outgrows_warp && st_gpu_is_simt(caps->backend)) return after->ns < 2.2 * before->ns;
+    /* A team has at least k threads, and doubles. */
+    const int64_t k = before->request.k;
+    const int crosses_power = after->request.k > k && __builtin_clzll((uint64_t)k - 1) > __builtin_clzll((uint64_t)after->request.k - 1);
+    if (crosses_power && st_runs_method(&after->request, &after->choice, "team_row")) return after->ns < 2.2 * before->ns;
+    /* A row, or its k, outgrows the registers of a team or a workgroup. */
+    static const char *const in_registers[] = {"team_row", "held_row"};
+    for (int i = 0; i < 2; i++)
+        if (st_runs_method(&before->request, &before->choice, in_registers[i]) &&
+            !st_runs_method(&after->request, &after->choice, in_registers[i]))
+            return after->ns < 5 * before->ns;
     /*
      * One thread serves up to 8 sorted ranks of up to 128 columns, with keys of up to 32 bits, and any request of up to 32 columns. Beyond
      * that, a row takes a subgroup or a workgroup.
@@ -87,7 +93,7 @@ static int walk(st_rank_request request, int64_t shape[AXES], int axis, const st
         at.request.k = shape[K];
         problems += has_regret(&at, caps);
         /* Below 4, consecutive integers differ by more than 1.25 times. */
-        if (shape[axis] > 4 && before.ns > 0 && fmax(at.ns / before.ns, before.ns / at.ns) > 2 && !is_known_step(&before, &at, caps)) {
+        if (shape[axis] > 4 && before.ns > 0 && fmax(at.ns / before.ns, before.ns / at.ns) > 2 && !is_known_step(&before, &at)) {
             report("step", &at, caps, &before.choice, before.ns);
             problems++;
         }
@@ -143,12 +149,15 @@ static void test_the_filter_ends_where_the_manual_says(void **state) {
     assert_int_equal(default_of(80, 32768, 2049, st_caps_wgpu(32, 1, 256)).mk, ST_MK_RADIX);
 }
 
-/* In each of these, the family that is expected was at least 1.4 times as fast as any other in a simulated V100. */
+/*
+ * In each of these, the family that is expected was at least 1.4 times as fast as any other in a simulated V100. Where a team holds the
+ * row, the winner was a kernel with a warp per row, which has over twice the instructions.
+ */
 static void test_the_default_is_the_simulator_s_winner(void **state) {
     (void)state;
-    static const int64_t cases[][4] = {{4080, 64, 8, ST_MK_WARP},       {4080, 256, 8, ST_MK_WARP},      {4080, 1024, 8, ST_MK_WARP},
+    static const int64_t cases[][4] = {{4080, 64, 8, ST_MK_SHARED},     {4080, 256, 8, ST_MK_SHARED},    {4080, 1024, 8, ST_MK_SHARED},
                                        {2080, 512, 32, ST_MK_SHARED},   {4080, 256, 32, ST_MK_SHARED},   {320, 4096, 4096, ST_MK_SHARED},
-                                       {1, 131072, 4096, ST_MK_SHARED}, {320, 16384, 100, ST_MK_SHARED}, {600, 32, 4, ST_MK_WARP},
+                                       {1, 131072, 4096, ST_MK_SHARED}, {320, 16384, 100, ST_MK_SHARED}, {600, 32, 4, ST_MK_SHARED},
                                        {40000, 32, 4, ST_MK_BITONIC}};
     st_device_caps v100 = st_caps_cuda(32, 1024);
     v100.compute_units = 80;

@@ -13,8 +13,12 @@ static st_choice choice_of(const st_gpu_method *general, const st_rank_request *
     choice.kl = st_caps_preferred_k_loop(caps, st_gpu_kept(request));
     st_caps_recommended_tiles(caps, request->cols, &choice.tile, &choice.ctile);
     const st_gpu_call call = {.request = request, .choice = &choice, .caps = caps};
-    for (const st_gpu_method *const *row = st_gpu_methods; *row != nullptr && !st_caps_takes_turns(caps); row++)
-        if ((*row)->size != nullptr && st_gpu_is_eligible(*row, &choice, caps)) (*row)->size(&call, &choice);
+    size_t rows = 0;
+    while (st_gpu_methods[rows] != nullptr && !st_caps_takes_turns(caps)) rows++;
+    while (rows > 0) { /* the method that is asked first has the last word */
+        const st_gpu_method *method = st_gpu_methods[--rows];
+        if (method->size != nullptr && st_gpu_is_eligible(method, &choice, caps)) method->size(&call, &choice);
+    }
     return choice;
 }
 

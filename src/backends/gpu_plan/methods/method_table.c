@@ -7,11 +7,12 @@
 
 /* Each special method stands before the general ones of its family, of which the first is that of ST_MKD_AUTO. */
 #define METHODS(ROW)                                                                                                                       \
+    ROW(st_gpu_team_row_method)                                                                                                            \
+    ROW(st_gpu_reduction_method)                                                                                                           \
     ROW(st_gpu_held_row_method)                                                                                                            \
     ROW(st_gpu_filter_method)                                                                                                              \
     ROW(st_gpu_heap_method)                                                                                                                \
     ROW(st_gpu_kway_method)                                                                                                                \
-    ROW(st_gpu_warp_row_method)                                                                                                            \
     ROW(st_gpu_warp_heap_method)                                                                                                           \
     ROW(st_gpu_warp_bitonic_method)                                                                                                        \
     ROW(st_gpu_network_method)                                                                                                             \

@@ -57,6 +57,12 @@ static inline int64_t st_gpu_kept_for_bytes(const st_rank_request *request) { re
 /* A device's compute units, or if they are unknown (0) those of a large one, as in st_caps_units. */
 static inline int64_t st_gpu_units(int64_t units) { return units > 0 ? units : 128; }
 
+/* The subgroup size on CUDA and HIP if it divides the workgroup, or else 0. A WebGPU driver may use another than it has reported. */
+static inline uint32_t st_gpu_certain_lanes(const st_gpu_composer *composer) {
+    const uint32_t lanes = composer->limits->lanes;
+    return composer->limits->backend != 0 && lanes >= 32 && (uint32_t)composer->choice->wg % lanes == 0 ? lanes : 0;
+}
+
 /* Whether st_gpu_cut_row would cut a call's rows. */
 static inline bool st_gpu_cuts_rows(const st_gpu_call *call, int64_t most, int64_t least) {
     const st_rank_request *request = call->request;

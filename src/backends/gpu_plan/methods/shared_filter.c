@@ -218,7 +218,8 @@ static st_gpu_variant finish(const st_gpu_composer *composer, const struct pass 
     if (pass->sorted_slots > variant.capacity) variant.options |= ST_GPU_FILTER_SORTED_SPILLS;
     if (pass->draws > 0 || spilled_slots(pass) > 0) variant.options |= ST_GPU_FILTER_LIST_SPILLS;
     const uint64_t threads = (uint64_t)numbers->rows * numbers->pieces * variant.workgroup;
-    if (threads <= (uint64_t)st_gpu_units(composer->limits->units) * (ST_GPU_FILTER_RESIDENT / 2)) return variant;
+    const bool is_crowded = threads > (uint64_t)st_gpu_units(composer->limits->units) * (ST_GPU_FILTER_RESIDENT / 2);
+    if (!is_crowded || variant.source == ST_GPU_SOURCE_ENTRIES) return variant; /* a merge is too brief to be worth another kernel */
     /* With half the registers, more entries beside a sweep's state would spill. */
     variant.options |= ST_GPU_FILTER_FILLS_UNITS;
     if (pass->draws > 0) variant.compact = smaller(variant.compact, MIN_HELD);
