@@ -97,6 +97,21 @@ static void test_batches_the_pool_and_new_shapes(void **state) {
     assert_int_equal(counts_now().reserved_bytes, after.used_bytes);
 }
 
+static void test_an_idle_buffer_serves_half_its_size(void **state) {
+    (void)state;
+    st_accel_buffer *idle, *taken;
+    OK(st_accel_trim(gpu));
+    OK(st_accel_take(gpu, ST_F32, 4096, 0, &idle));
+    st_accel_give(gpu, idle);
+    static const int64_t counts[] = {2048, 1792};
+    for (int i = 0; i < 2; i++) {
+        OK(st_accel_take(gpu, ST_F32, counts[i], 0, &taken));
+        assert_int_equal(taken == idle, i == 0);
+        assert_int_equal(counts_now().used_bytes, counts[i] * 4);
+        st_accel_give(gpu, taken);
+    }
+}
+
 /* Returns NULL if all results were right. */
 static void *count_up(void *start) {
     int is_right = 1;
@@ -247,6 +262,7 @@ int main(void) {
                                        DEVICE_TEST(test_an_upload_does_not_overtake_dispatches),
                                        DEVICE_TEST(test_only_a_whole_upload_clears_a_fault),
                                        DEVICE_TEST(test_batches_the_pool_and_new_shapes),
+                                       DEVICE_TEST(test_an_idle_buffer_serves_half_its_size),
                                        DEVICE_TEST(test_threads),
                                        DEVICE_TEST(test_more_than_one_binding),
                                        DEVICE_TEST(test_min_max_and_clamp_keep_their_type),

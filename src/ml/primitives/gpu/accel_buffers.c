@@ -2,8 +2,9 @@
 /*
  * accel_buffers.c - the pool of an accelerator's buffers, and copies to and from the host.
  *
- * There are four size classes per power of two, each with a free list. The limit on idle memory follows the peak of used memory, so that
- * a training loop allocates nothing after its first steps. The backends' own pool has a fixed limit, and every free on CUDA waits.
+ * There are four size classes per power of two, each with a free list. An array may take an idle buffer of up to twice its class, and the
+ * limit on idle memory follows the peak of used memory. So a training loop allocates nothing after its first steps, even if its batches
+ * differ in length. The backends' own pool has a fixed limit, and every free on CUDA waits.
  */
 #include <string.h>
 
@@ -24,12 +25,14 @@ enum { WORD = 4 };
 
 static st_status no_storage(st_dtype dtype) { return st_fail(ST_E_UNSUPPORTED, "GPUs hold no %s tensors", st_tensor_dtype_name(dtype)); }
 
+enum { CLASSES_PER_DOUBLING = 4 };
+
 /* Rounds *bytes up to 4, 5, 6 or 7 times a power of two, and returns the number of that size. */
 static int32_t size_class_of(uint64_t *bytes) {
     const uint64_t last = (*bytes > ST_BINDING_ALIGNMENT ? *bytes : ST_BINDING_ALIGNMENT) - 1;
     const int shift = 61 - __builtin_clzll(last);
     *bytes = ((last >> shift) + 1) << shift;
-    return 4 * shift + (int32_t)(last >> shift & 3);
+    return CLASSES_PER_DOUBLING * shift + (int32_t)(last >> shift & 3);
 }
 
 void st_accel_pool_empty(st_accelerator *device) {
@@ -95,6 +98,18 @@ static st_status poison(st_accelerator *device, st_accel_buffer **taken) {
     return status;
 }
 
+/* Removes the smallest idle buffer that suits from its list. Returns NULL if there is none. */
+static st_accel_buffer *take_idle(st_accelerator *device, int32_t min_class, int32_t max_class, int for_upload) {
+    for (int32_t size_class = min_class; size_class <= max_class; size_class++)
+        for (st_accel_buffer **link = &device->idle[size_class]; *link != NULL; link = &(*link)->next) {
+            st_accel_buffer *buffer = *link;
+            if (for_upload && buffer->batch == device->batch) continue;
+            *link = buffer->next;
+            return buffer;
+        }
+    return NULL;
+}
+
 st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t count, int for_upload, st_accel_buffer **buffer) {
     const uint64_t size = (uint64_t)st_accel_size(dtype), max_bytes = device->opened.buffer_bytes / ST_VECTOR_BYTES * ST_VECTOR_BYTES;
     *buffer = NULL;
@@ -115,17 +130,16 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
         (*buffer)->array_bytes = (uint64_t)count * size;
         return ST_OK;
     }
-    link = &device->idle[size_class];
-    while (for_upload && *link != NULL && (*link)->batch == device->batch) link = &(*link)->next;
-    if (*link != NULL) {
-        *buffer = *link;
-        *link = (*buffer)->next;
-    } else {
-        const st_status status = allocate(device, bytes < max_bytes ? bytes : max_bytes, size_class, buffer);
+    if (bytes > max_bytes) bytes = max_bytes;
+    /* A recording keeps its buffers, and reuses each only within its class. */
+    *buffer = take_idle(device, size_class, size_class + (recording != NULL ? 0 : CLASSES_PER_DOUBLING), for_upload);
+    if (*buffer == NULL) {
+        const st_status status = allocate(device, bytes, size_class, buffer);
         if (*buffer == NULL) return status;
     }
     (*buffer)->array_bytes = (uint64_t)count * size;
-    device->counts.used_bytes += (*buffer)->bytes;
+    (*buffer)->used_bytes = bytes;
+    device->counts.used_bytes += bytes;
     if (device->counts.used_bytes > device->counts.peak_bytes) device->counts.peak_bytes = device->counts.used_bytes;
     if (recording != NULL) st_recording_adopt(recording, *buffer);
     return recording == NULL && st_is_poisoning() ? poison(device, buffer) : ST_OK;
@@ -142,7 +156,7 @@ void st_accel_pool_give(st_accelerator *device, st_accel_buffer *buffer) {
         if (recording == NULL) return;
         list = st_recording_idle(recording, buffer->size_class);
     } else {
-        device->counts.used_bytes -= buffer->bytes;
+        device->counts.used_bytes -= buffer->used_bytes;
     }
     buffer->next = *list;
     *list = buffer;

@@ -37,7 +37,8 @@ _Static_assert(sizeof(st_accel_parameters) == ST_LAUNCH_PARAMETER_BYTES, "the dr
 struct st_accel_buffer {
     void *handle;
     uint64_t bytes;
-    uint64_t array_bytes; /* what it was last taken for; `bytes` is rounded up to the size class */
+    uint64_t array_bytes; /* what it was last taken for; that is rounded up to a size class, which counts as used */
+    uint64_t used_bytes;  /* `bytes` may be up to twice as many */
     uint64_t batch;       /* the last one that used it */
     int32_t size_class;
     st_accel_buffer *next;          /* in the pool */
