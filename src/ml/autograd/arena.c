@@ -5,15 +5,17 @@
  */
 #include "autograd/arena.h"
 
+#include "autograd/reserved_pages.h"
 #include "base/memory.h"
 
 enum { LINE = ST_BLOCK_HEADER };
 
 /*
  * Small blocks share chunks of 1 MiB. A chunk of medium blocks is as large as all others together, up to a size that has room for the
- * headers beside 16 MiB of elements. A large block has a chunk to itself, which is at most an eighth larger.
+ * headers beside 16 MiB of elements. A large block has a chunk to itself, which is at most an eighth larger. So has a reserved block,
+ * but up to twice as large: headers that moved within a chunk would touch all of its pages in time.
  */
-enum { SMALL, MEDIUM, LARGE };
+enum { SMALL, MEDIUM, LARGE, RESERVED };
 enum { SMALL_CHUNK = 1 << 20, MAX_SMALL_BLOCK = 32 << 10, MAX_MEDIUM_CHUNK = 17 << 20, MAX_MEDIUM_BLOCK = MAX_MEDIUM_CHUNK / 2 };
 
 /* Bounds the search in one class, so that many small free blocks do not slow every allocation. */
@@ -37,6 +39,8 @@ struct st_chunk {
     st_chunk *newer;
     size_t size; /* of its blocks together */
     void *from_host;
+    bool is_reserved;  /* by st_reserve_pages */
+    bool is_untouched; /* it is reserved, and the host has never used its block */
 };
 _Static_assert(sizeof(st_block) == LINE && sizeof(st_chunk) == LINE, "a header is a cache line");
 
@@ -106,7 +110,10 @@ static void unlink_chunk(st_chunk_list *list, const st_chunk *chunk) {
 void st_chunks_release(const st_host *host, st_chunk *chunks) {
     while (chunks != NULL) {
         const st_chunk chunk = *chunks;
-        st_release_pages(host, chunk.from_host, host_size(chunk.size));
+        if (chunk.is_reserved)
+            st_unreserve_pages(chunk.from_host, host_size(chunk.size));
+        else
+            st_release_pages(host, chunk.from_host, host_size(chunk.size));
         chunks = chunk.older;
     }
 }
@@ -118,25 +125,35 @@ static size_t cache_limit(const st_arena *arena) {
     return ST_ARENA_MIN_CACHE + arena->extra_cache + (arena->keeps_steps ? 2 * arena->peak : 0);
 }
 
+static st_chunk_list *idle_list_of(st_arena *arena, const st_chunk *chunk) {
+    return chunk->is_untouched ? &arena->untouched : &arena->idle;
+}
+
 static void evict(st_arena *arena, st_chunk *chunk) {
     st_block *block = first_block(chunk);
     pull(block);
     block->tier->total -= chunk->size;
-    unlink_chunk(&arena->idle, chunk);
+    unlink_chunk(idle_list_of(arena, chunk), chunk);
     chunk->older = arena->evicted;
     arena->evicted = chunk;
+    if (chunk->is_untouched) return;
     if (chunk->size <= ST_ARENA_MAX_CACHE) arena->evicted_sizes[arena->evictions++ % ST_ARENA_EVICTIONS] = chunk->size;
 }
 
-static void evict_down_to(st_arena *arena, size_t bytes) {
-    while (arena->idle.bytes > bytes) evict(arena, arena->idle.oldest);
+static void evict_down_to(st_arena *arena, const st_chunk_list *list, size_t bytes) {
+    while (list->bytes > bytes) evict(arena, list->oldest);
 }
 
-static void cache(st_arena *arena, st_chunk *chunk) {
+static void cache(st_arena *arena, st_chunk *chunk, bool is_touched) {
+    if (is_touched) chunk->is_untouched = false;
     unlink_chunk(&arena->busy, chunk);
-    link_chunk(&arena->idle, chunk);
+    link_chunk(idle_list_of(arena, chunk), chunk);
+    if (chunk->is_untouched) { /* these take only addresses, so there is room for steps of varying sizes */
+        evict_down_to(arena, &arena->untouched, arena->peak > SIZE_MAX / 4 ? SIZE_MAX / 4 : 3 * arena->peak);
+        return;
+    }
     if (chunk->size > cache_limit(arena)) evict(arena, chunk); /* instead of all others first */
-    evict_down_to(arena, cache_limit(arena));
+    evict_down_to(arena, &arena->idle, cache_limit(arena));
 }
 
 static void raise_limit(st_arena *arena, size_t bytes) {
@@ -146,17 +163,23 @@ static void raise_limit(st_arena *arena, size_t bytes) {
 
 static int fits_closely(size_t chunk_size, size_t size) { return chunk_size >= size && chunk_size - size <= size / 8; }
 
-/* Adapts the limit to a miss of `size` bytes. */
-static void note_miss(st_arena *arena, size_t size) {
+/* Returns whether a chunk for `size` bytes was evicted recently. */
+static bool raise_limit_if_evicted(st_arena *arena, size_t size) {
     for (size_t i = 0; i < ST_ARENA_EVICTIONS; i++) {
         const size_t evicted = arena->evicted_sizes[i];
         if (!fits_closely(evicted, size)) continue;
         arena->evicted_sizes[i] = 0;
         raise_limit(arena, evicted);
-        return;
+        return true;
     }
+    return false;
+}
+
+/* Adapts the limit to a miss of `size` bytes. */
+static void note_miss(st_arena *arena, size_t size) {
+    if (raise_limit_if_evicted(arena, size)) return;
     arena->extra_cache -= size < arena->extra_cache ? size : arena->extra_cache;
-    evict_down_to(arena, cache_limit(arena));
+    evict_down_to(arena, &arena->idle, cache_limit(arena));
 }
 
 /* Returns the resident bytes of the gaps between medium blocks. With `discards`, they are not resident afterward. */
@@ -189,7 +212,8 @@ static void note_growth(st_arena *arena) {
 
 void st_arena_trim(st_arena *arena) {
     visit_gaps(arena, 1);
-    evict_down_to(arena, 0);
+    evict_down_to(arena, &arena->idle, 0);
+    evict_down_to(arena, &arena->untouched, 0);
     arena->extra_cache = arena->discarded = 0;
     arena->peak = arena->used;
     for (size_t i = 0; i < ST_ARENA_EVICTIONS; i++) arena->evicted_sizes[i] = 0;
@@ -203,41 +227,42 @@ static size_t chunk_size_for(const st_arena *arena, int tier, size_t size) {
     return total > MAX_MEDIUM_CHUNK ? MAX_MEDIUM_CHUNK : total > min_size ? total : min_size;
 }
 
-/* Returns the free block of a new idle chunk. */
-static st_block *make_chunk(st_arena *arena, int tier, size_t size) {
-    size_t wanted = chunk_size_for(arena, tier, size);
-    note_miss(arena, wanted);
-    void *memory = st_allocate(arena->host, host_size(wanted));
-    if (memory == NULL && (wanted > size || arena->idle.bytes > 0)) {
-        st_arena_trim(arena);
-        st_chunks_release(arena->host, st_arena_take_evicted(arena));
-        memory = st_allocate(arena->host, host_size(wanted = size));
-    }
-    if (memory == NULL) return NULL;
+/* Makes host_size(size) bytes an idle chunk, and returns its free block. */
+static st_block *add_chunk(st_arena *arena, int tier, void *memory, size_t size) {
     st_chunk *chunk = (st_chunk *)(((uintptr_t)memory + LINE - 1) / LINE * LINE);
     st_block *block = first_block(chunk);
-    *chunk = (st_chunk){.size = wanted, .from_host = memory};
-    *block = (st_block){.size = wanted, .tier = &arena->tiers[tier], .is_last = 1};
-    block->tier->total += wanted;
-    link_chunk(&arena->idle, chunk);
+    *chunk = (st_chunk){.size = size, .from_host = memory, .is_reserved = tier == RESERVED, .is_untouched = tier == RESERVED};
+    *block = (st_block){.size = size, .tier = &arena->tiers[tier], .is_last = 1};
+    block->tier->total += size;
+    link_chunk(idle_list_of(arena, chunk), chunk);
     put(block);
     return block;
 }
 
-void *st_arena_alloc(st_arena *arena, size_t size) {
-    if (size == 0 || size > SIZE_MAX - 4 * LINE) return NULL;
-    const size_t needed = (size + 2 * LINE - 1) / LINE * LINE;
-    const int tier = needed <= MAX_SMALL_BLOCK ? SMALL : needed <= MAX_MEDIUM_BLOCK ? MEDIUM : LARGE;
-    st_block *block = smallest_that_fits(&arena->tiers[tier], needed);
-    if (block == NULL || (tier == LARGE && !fits_closely(block->size, needed))) block = make_chunk(arena, tier, needed);
-    if (block == NULL) return NULL;
+static st_block *make_chunk(st_arena *arena, int tier, size_t size) {
+    size_t wanted = chunk_size_for(arena, tier, size);
+    note_miss(arena, wanted);
+    void *memory = st_allocate(arena->host, host_size(wanted));
+    if (memory == NULL && (wanted > size || arena->idle.bytes > 0 || arena->untouched.bytes > 0)) {
+        st_arena_trim(arena);
+        st_chunks_release(arena->host, st_arena_take_evicted(arena));
+        memory = st_allocate(arena->host, host_size(wanted = size));
+    }
+    return memory != NULL ? add_chunk(arena, tier, memory, wanted) : NULL;
+}
+
+/* The size of a block with its header, or 0 if there can be none. */
+static size_t block_size(size_t size) { return size == 0 || size > SIZE_MAX - 4 * LINE ? 0 : (size + 2 * LINE - 1) / LINE * LINE; }
+
+/* Allocates the first `needed` bytes of a free block. */
+static inline void *occupy(st_arena *arena, int tier, st_block *block, size_t needed) {
     pull(block);
     st_chunk *chunk = whole_chunk(block);
     if (chunk != NULL) {
-        unlink_chunk(&arena->idle, chunk);
+        unlink_chunk(idle_list_of(arena, chunk), chunk);
         link_chunk(&arena->busy, chunk);
     }
-    if (tier != LARGE && block->size - needed >= 4 * LINE) {
+    if (tier <= MEDIUM && block->size - needed >= 4 * LINE) {
         st_block *rest = (st_block *)((char *)block + needed);
         *rest = (st_block){.size = block->size - needed, .below = block, .tier = block->tier, .is_last = block->is_last};
         rest->resident = block->resident < rest->size ? block->resident : rest->size;
@@ -254,6 +279,29 @@ void *st_arena_alloc(st_arena *arena, size_t size) {
     return block + 1;
 }
 
+void *st_arena_alloc(st_arena *arena, size_t size) {
+    const size_t needed = block_size(size);
+    if (needed == 0) return NULL;
+    int tier = needed <= MAX_SMALL_BLOCK ? SMALL : MEDIUM;
+    if (needed > MAX_MEDIUM_BLOCK) tier = LARGE;
+    st_block *block = smallest_that_fits(&arena->tiers[tier], needed);
+    if (block == NULL || (tier == LARGE && !fits_closely(block->size, needed))) block = make_chunk(arena, tier, needed);
+    return block != NULL ? occupy(arena, tier, block, needed) : NULL;
+}
+
+void *st_arena_reserve(st_arena *arena, size_t size) {
+    const size_t needed = block_size(size);
+    if (needed <= ST_MAX_UNRESERVED) return st_arena_alloc(arena, size);
+    st_block *block = smallest_that_fits(&arena->tiers[RESERVED], needed);
+    if (block == NULL || block->size / 2 > needed) {
+        void *memory = st_reserve_pages(arena->host, host_size(needed));
+        if (memory == NULL) return st_arena_alloc(arena, size);
+        raise_limit_if_evicted(arena, needed);
+        block = add_chunk(arena, RESERVED, memory, needed);
+    }
+    return occupy(arena, RESERVED, block, needed);
+}
+
 /* Coalesces two adjacent blocks: `lower` grows to include `upper`, which directly follows it in memory. */
 static void join(st_block *lower, const st_block *upper) {
     lower->size += upper->size;
@@ -262,7 +310,7 @@ static void join(st_block *lower, const st_block *upper) {
     if (!lower->is_last) above(lower)->below = lower;
 }
 
-void st_arena_free(st_arena *arena, void *memory) {
+void st_arena_free(st_arena *arena, void *memory, bool is_touched) {
     if (memory == NULL) return;
     st_block *block = (st_block *)memory - 1;
     arena->used -= block->size;
@@ -282,7 +330,7 @@ void st_arena_free(st_arena *arena, void *memory) {
     }
     put(block);
     st_chunk *chunk = whole_chunk(block);
-    if (chunk != NULL) cache(arena, chunk);
+    if (chunk != NULL) cache(arena, chunk, is_touched);
     if (arena->unchecked > MAX_MEDIUM_BLOCK) limit_gaps(arena);
 }
 
@@ -292,6 +340,7 @@ void st_arena_destroy(st_arena *arena, void (*detach)(const st_host *host, void 
             if (!block->is_free && block->attachment != NULL) detach(arena->host, block->attachment);
     st_chunks_release(arena->host, arena->busy.newest);
     st_chunks_release(arena->host, arena->idle.newest);
+    st_chunks_release(arena->host, arena->untouched.newest);
     st_chunks_release(arena->host, arena->evicted);
     *arena = (st_arena){.host = arena->host};
 }

@@ -25,10 +25,10 @@ void st_gradient_copy(st_value *leaf, void *block) {
 }
 
 /* Copy on write: a recorded gradient may be read by later backward passes, so accumulate into a copy. Returns 0 if memory runs out. */
-static int leave_recorded(st_value *input, size_t bytes) {
+static int leave_recorded(st_value *input) {
     const st_value *shared = input->shared_gradient;
     if (shared == NULL || !shared->wants_gradient || input->gradient.elements == NULL) return 1;
-    void *copy = st_tape_alloc(input->tape, "gradient", bytes);
+    void *copy = st_tape_alloc_like(input->tape, "gradient", input);
     if (copy == NULL) return 0;
     st_gradient_copy(input, copy);
     st_gradient_free(input);
@@ -42,12 +42,11 @@ static st_value *shared_place(const st_value *leaf) {
 }
 
 static void *gradient_memory(st_tape *tape, st_value *input) {
-    const size_t bytes = st_bytes_of(input);
-    if (!leave_recorded(input, bytes)) return NULL;
+    if (!leave_recorded(input)) return NULL;
     if (input->gradient.elements == NULL) {
         void *memory =
-            input->tape != NULL ? st_tape_alloc(tape, "gradient", bytes) : st_block_allocate(&input->tensor.resources->host, bytes);
-        if (memory == NULL) st_tape_set_error(tape, "gradient", ST_E_MEMORY, "no memory for %zu bytes", bytes);
+            input->tape != NULL ? st_tape_alloc_like(tape, "gradient", input) : st_block_allocate(&input->tensor.resources->host, input);
+        if (memory == NULL) st_tape_set_error(tape, "gradient", ST_E_MEMORY, "no memory for %zu bytes", st_bytes_of(input));
         st_gradient_point(input, memory);
         input->is_clean = 0;
     }
@@ -83,7 +82,7 @@ void *st_leaf_gradient(st_tape *tape, st_value *leaf, int *add) {
 void *st_node_gradient(st_tape *tape, st_node *node, int *add) {
     if (node->is_direct) return st_leaf_gradient(tape, node->value, add);
     *add = node->buffer != NULL;
-    if (!*add) node->buffer = st_tape_alloc(node->tape, "gradient", st_bytes_of(node->value));
+    if (!*add) node->buffer = st_tape_alloc_like(node->tape, "gradient", node->value);
     return node->buffer;
 }
 
@@ -174,7 +173,7 @@ static int is_addressable(const st_value *gradient) {
 
 void st_gradient_attach(st_value *leaf, st_value *gradient) {
     const int is_staged = st_count_of(leaf) > 0 && !is_addressable(gradient);
-    void *elements = is_staged ? st_tape_alloc(leaf->tape, "gradient", st_bytes_of(leaf)) : gradient->tensor.elements;
+    void *elements = is_staged ? st_tape_alloc_like(leaf->tape, "gradient", leaf) : gradient->tensor.elements;
     if (is_staged && elements == NULL) return;
     st_value_retain(gradient);
     st_gradient_forget(leaf);
@@ -254,9 +253,8 @@ st_status st_value_gradient(const st_value *value, const st_tensor **gradient) {
 }
 
 st_value *st_gradient_as_copy(st_value *value) {
-    st_value *copy = st_tape_space(value->tape, value->tensor.dtype, value->tensor.axes, value->tensor.shape, 0);
+    st_value *copy = st_space_on(value->device, value->tape, value->tensor.dtype, value->tensor.axes, value->tensor.shape);
     if (st_is_error_value(copy)) return copy;
-    copy->device = value->device;
     st_gradient_refresh(value);
     st_gradient_copy(value, copy->tensor.elements);
     return st_result_or_error(copy);
@@ -319,11 +317,12 @@ st_status st_parameter_open(const st_resources *resources, st_dtype dtype, int32
     const st_status status = st_shape_check("shape", axes, shape, st_dtype_size(dtype), &count);
     if (status != ST_OK) return status;
     const size_t bytes = (size_t)(count * st_dtype_size(dtype));
-    void *elements = st_block_allocate(&resources->host, bytes);
-    if (elements == NULL && bytes > 0) return st_fail(ST_E_MEMORY, "no memory for a parameter's %zu bytes", bytes);
     *value = (st_value){.wants_gradient = trained != 0};
     value->inputs = value->few;
-    st_shape_tensor(&value->tensor, resources, dtype, axes, shape, elements);
+    st_shape_tensor(&value->tensor, resources, dtype, axes, shape, NULL);
+    void *elements = st_block_allocate(&resources->host, value);
+    if (elements == NULL && bytes > 0) return st_fail(ST_E_MEMORY, "no memory for a parameter's %zu bytes", bytes);
+    st_point_tensor(&value->tensor, elements);
     value->tensor.owned = bytes;
     return ST_OK;
 }

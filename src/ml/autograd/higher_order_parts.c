@@ -16,10 +16,9 @@ st_value *st_zeros(st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *s
 }
 
 st_value *st_zeros_like(st_tape *tape, const st_value *like) {
-    st_value *zeros = st_tape_space(tape, like->tensor.dtype, like->tensor.axes, like->tensor.shape, 0);
+    st_value *zeros = st_space_on(like->device, tape, like->tensor.dtype, like->tensor.axes, like->tensor.shape);
     st_ndarray array;
     if (st_is_error_value(zeros)) return zeros;
-    zeros->device = like->device;
     st_strided_of(zeros, &array);
     st_placed_clear(tape, "zeros", &array);
     return st_result_or_error(zeros);

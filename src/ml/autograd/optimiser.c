@@ -172,7 +172,7 @@ int32_t st_optimiser_tensors(int32_t kind) { return kind == ST_OPTIMISER_PLAIN ?
 /* Allocates a state tensor of zeros, with a parameter's shape and dtype, which the optimizer owns. Returns 0 if memory runs out. */
 static int open_tensor(const st_host *host, const st_value *value, st_tensor *tensor) {
     const size_t bytes = st_count_of(value) * (size_t)st_dtype_size(value->tensor.dtype);
-    void *elements = st_block_allocate(host, bytes);
+    void *elements = st_block_allocate(host, value);
     if (elements == NULL && bytes > 0) return 0;
 
     *tensor = value->tensor;

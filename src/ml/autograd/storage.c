@@ -293,7 +293,7 @@ static void *take_copy(st_value *value) {
         return dense;
     }
     st_strided_of(value, &from);
-    st_block_like(value, st_tape_alloc(value->tape, "write", st_bytes_of(value)), &to);
+    st_block_like(value, st_tape_alloc_like(value->tape, "write", value), &to);
     if (to.data != NULL) st_placed_copy(value->tape, "write", &from, &to);
     return to.data;
 }

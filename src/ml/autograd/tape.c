@@ -250,26 +250,34 @@ static void unlock_arena(st_graph *graph, int is_taken) {
     if (evicted != NULL) st_chunks_release(graph->arena.host, evicted);
 }
 
-void *st_tape_try_alloc(st_tape *tape, size_t size) {
+static void *try_alloc(st_graph *graph, size_t size, bool is_reserved) {
     if (size == 0) return NULL;
-    const int is_taken = st_lock_take(tape->graph, &tape->graph->lock);
-    void *memory = st_arena_alloc(&tape->graph->arena, size);
-    unlock_arena(tape->graph, is_taken);
+    const int is_taken = st_lock_take(graph, &graph->lock);
+    void *memory = is_reserved ? st_arena_reserve(&graph->arena, size) : st_arena_alloc(&graph->arena, size);
+    unlock_arena(graph, is_taken);
     return memory;
 }
 
-void *st_tape_alloc(st_tape *tape, const char *name, size_t size) {
-    void *memory = st_tape_try_alloc(tape, size);
+static void *alloc(st_tape *tape, const char *name, size_t size, bool is_reserved) {
+    void *memory = try_alloc(tape->graph, size, is_reserved);
     if (memory == NULL && size > 0) st_tape_set_error(tape, name, ST_E_MEMORY, "no memory for %zu bytes", size);
     return memory;
+}
+
+void *st_tape_try_alloc(st_tape *tape, size_t size) { return try_alloc(tape->graph, size, false); }
+void *st_tape_alloc(st_tape *tape, const char *name, size_t size) { return alloc(tape, name, size, false); }
+
+void *st_tape_alloc_like(st_tape *tape, const char *name, const st_value *like) {
+    return alloc(tape, name, st_bytes_of(like), st_lives_on_device(like));
 }
 
 void st_tape_free(st_tape *tape, void *memory) {
     if (memory == NULL) return;
     void *mirror = atomic_load_explicit(st_attachment_of(memory), memory_order_relaxed);
+    const bool is_touched = mirror == NULL || st_mirror_was_on_host(memory);
     if (mirror != NULL) st_mirror_free(&tape->resources->host, mirror);
     const int is_taken = st_lock_take(tape->graph, &tape->graph->lock);
-    st_arena_free(&tape->graph->arena, memory);
+    st_arena_free(&tape->graph->arena, memory, is_touched);
     unlock_arena(tape->graph, is_taken);
 }
 

@@ -335,6 +335,11 @@ static inline st_accelerator *st_device_of(int32_t count, st_value *const *input
 st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
                     const int64_t *shape);
 
+/* st_record and st_tape_space, for a result on a given device. NULL is the CPU. */
+st_value *st_record_on(st_accelerator *device, st_tape *tape, const st_operation *operation, int32_t count, st_value *const *inputs,
+                       st_dtype dtype, int32_t axes, const int64_t *shape);
+st_value *st_space_on(st_accelerator *device, st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape);
+
 /*
  * The two halves of st_record. st_new_value creates a value that addresses `elements` without owning them, or stores an error and returns
  * NULL. st_connect makes it the result of an operation, which is recorded if `records` is set; it returns 0 if memory runs out.
@@ -382,6 +387,9 @@ void *st_tape_alloc(st_tape *tape, const char *name, size_t size);
 void *st_tape_try_alloc(st_tape *tape, size_t size); /* stores no error */
 void st_tape_free(st_tape *tape, void *memory);
 void st_tape_trim_arena(st_tape *tape); /* returns the cached memory to the host */
+
+/* st_tape_alloc for the block of an array with the dtype, shape and device of a value. */
+void *st_tape_alloc_like(st_tape *tape, const char *name, const st_value *like);
 
 /*
  * For `back`: returns an input's contiguous gradient buffer, and sets *add if it must be accumulated into. Returns NULL if the input

@@ -175,8 +175,8 @@ int st_connect(st_value *value, const st_operation *operation, int32_t count, st
     return 1;
 }
 
-st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
-                    const int64_t *shape) {
+st_value *st_record_on(st_accelerator *device, st_tape *tape, const st_operation *operation, int32_t count, st_value *const *inputs,
+                       st_dtype dtype, int32_t axes, const int64_t *shape) {
     int64_t elements = 0;
     if (dtype == 0) dtype = tape->options.dtype;
     const int64_t size = st_tensor_dtype_size(dtype);
@@ -185,8 +185,8 @@ st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count,
 
     st_value *value = st_new_value(tape, operation->name, dtype, axes, shape, NULL);
     if (value == NULL) return st_error_value(tape);
-    value->device = st_device_of(count, inputs);
-    value->owned = st_tape_alloc(tape, operation->name, (size_t)(elements * size));
+    value->device = device;
+    value->owned = st_tape_alloc_like(tape, operation->name, value);
     st_point_tensor(&value->tensor, value->owned);
     if ((value->owned == NULL && elements > 0) || !st_connect(value, operation, count, inputs, st_call_of(tape)->mode.recording))
         return st_abandon_result(value);
@@ -197,6 +197,11 @@ st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count,
     atomic_store_explicit(&value->is_saved, 1, memory_order_relaxed);
     for (int32_t i = 0; i < value->input_count; i++) st_mark_saved(value->inputs[i]);
     return value;
+}
+
+st_value *st_record(st_tape *tape, const st_operation *operation, int32_t count, st_value *const *inputs, st_dtype dtype, int32_t axes,
+                    const int64_t *shape) {
+    return st_record_on(st_device_of(count, inputs), tape, operation, count, inputs, dtype, axes, shape);
 }
 
 st_value *st_finish(st_value *value) {
@@ -249,18 +254,26 @@ static st_value *input(st_tape *tape, const char *name, const st_tensor *tensor,
 st_value *st_tape_input(st_tape *tape, const st_tensor *tensor) { return input(tape, "input", tensor, 0); }
 st_value *st_tape_variable(st_tape *tape, const st_tensor *tensor) { return input(tape, "variable", tensor, 1); }
 
-st_value *st_tape_space(st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape, int32_t variable) {
-    ST_PLAIN_FLOATS;
+static st_value *space(st_accelerator *device, st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape, int32_t variable) {
     if (tape == NULL || st_tape_failed(tape)) return tape == NULL ? NULL : st_error_value(tape);
     if (dtype != 0 && (!st_tape_takes(tape, dtype) || (variable && !st_has_gradient(dtype))))
         return st_tape_set_error(tape, "space", ST_E_ARGUMENT, "dtype %d; the tape has %s, and integers without a gradient", dtype,
                                  st_dtype_name(tape->options.dtype));
 
-    st_value *value = st_record(tape, &input_operation, 0, NULL, dtype, axes, shape);
+    st_value *value = st_record_on(device, tape, &input_operation, 0, NULL, dtype, axes, shape);
     if (st_is_error_value(value)) return value;
     value->operation = NULL;
     value->wants_gradient = variable != 0;
     return value;
+}
+
+st_value *st_tape_space(st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape, int32_t variable) {
+    ST_PLAIN_FLOATS;
+    return space(NULL, tape, dtype, axes, shape, variable);
+}
+
+st_value *st_space_on(st_accelerator *device, st_tape *tape, st_dtype dtype, int32_t axes, const int64_t *shape) {
+    return space(device, tape, dtype, axes, shape, 0);
 }
 
 st_value *st_tape_number(st_tape *tape, double number) {

@@ -296,3 +296,20 @@ def test_a_gradient_penalty_gives_zeros_before_a_relu(device):
     curvature, = st.autograd.grad(slope.sum(), x, create_graph=True)
     slope.square().sum().backward()
     assert model[0].weight.grad.any() and all(each.device == device and not each.any() for each in (curvature, model[0].bias.grad))
+
+
+@pytest.mark.parametrize("kind", ["AdamW", "Adadelta"])
+def test_optimizer_state_starts_from_zero_in_used_buffers(device, kind):
+    start, gradient = st.randn(100, 200).t(), st.randn(200, 100)  # large enough for reserved pages
+    results = []
+    for place in ("cpu", device):
+        weight = st.nn.Parameter(start.to(place).contiguous())
+        weight.grad = gradient.to(place)
+        optimizer = getattr(st.optim, kind)([weight])
+        used = [st.full((200, 100), 7.0, device=place) for _ in range(4)]
+        del used
+        for _ in range(2):
+            optimizer.step()
+        results.append([each.detach().cpu() for each in (weight, *optimizer.state_dict()["state"][0].values())])
+    for wanted, found in zip(*results, strict=True):
+        assert st.allclose(found, wanted, rtol=1e-4, atol=1e-6)

@@ -401,9 +401,8 @@ static void back_batch_norm(st_task *task, st_value *y) {
 /* A saved statistic as a value of the shape (channels, 1). */
 static st_value *saved_statistic(const st_value *y, int32_t slot) {
     const st_accel_array saved = st_saved_array(y, slot);
-    st_value *value = st_tape_space(y->tape, ST_F32, 2, (int64_t[]){saved.shape[0], 1}, 0);
+    st_value *value = st_space_on(y->device, y->tape, ST_F32, 2, (int64_t[]){saved.shape[0], 1});
     if (st_is_error_value(value)) return value;
-    value->device = y->device;
     st_task task = st_task_open(y->tape->resources, y->device);
     const st_accel_array from = st_task_unsqueeze(&task, saved, 0), to = st_task_result(&task, value);
     ST_TASK_RUN(&task, st_accel_copy, &from, &to);

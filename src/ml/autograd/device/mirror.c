@@ -3,11 +3,13 @@
 #include "autograd/device/mirror.h"
 
 #include "autograd/locks.h"
+#include "autograd/reserved_pages.h"
 #include "base/memory.h"
 
 typedef struct mirror {
     st_lock lock; /* held during transfers */
     _Atomic int state;
+    _Atomic bool was_on_host;
     st_accelerator *device;
     st_accel_buffer *buffer; /* NULL until it is needed */
     st_dtype dtype;
@@ -21,15 +23,30 @@ static int lock(mirror *m) { return st_lock_wait(&m->lock, st_thread_token()); }
 
 /* ---- blocks ---- */
 
-void *st_block_allocate(const st_host *host, size_t size) {
-    char *header = size > 0 && size < SIZE_MAX - ST_BLOCK_HEADER ? st_allocate_zeroed(host, size + ST_BLOCK_HEADER) : NULL;
-    return header != NULL ? header + ST_BLOCK_HEADER : NULL;
+typedef struct block_header {
+    _Atomic(void *) attachment; /* must be the first member */
+    bool is_reserved;
+} block_header;
+
+void *st_block_allocate(const st_host *host, const st_value *like) {
+    const size_t size = st_bytes_of(like);
+    if (size == 0 || size >= SIZE_MAX - ST_BLOCK_HEADER) return NULL;
+    block_header *header = st_lives_on_device(like) && size > ST_MAX_UNRESERVED ? st_reserve_pages(host, size + ST_BLOCK_HEADER) : NULL;
+    if (header != NULL)
+        header->is_reserved = true;
+    else
+        header = st_allocate_zeroed(host, size + ST_BLOCK_HEADER);
+    return header != NULL ? (char *)header + ST_BLOCK_HEADER : NULL;
 }
 
 void st_block_release(const st_host *host, void *block, size_t size) {
     if (block == NULL) return;
     st_mirror_free(host, mirror_of(block));
-    st_release(host, (char *)block - ST_BLOCK_HEADER, size + ST_BLOCK_HEADER);
+    block_header *header = (block_header *)st_attachment_of(block);
+    if (header->is_reserved)
+        st_unreserve_pages(header, size + ST_BLOCK_HEADER);
+    else
+        st_release(host, header, size + ST_BLOCK_HEADER);
 }
 
 void st_mirror_free(const st_host *host, void *attachment) {
@@ -46,6 +63,11 @@ int st_mirror_state(const void *block) {
     return m != NULL ? m->state : ST_ON_HOST;
 }
 
+bool st_mirror_was_on_host(const void *block) {
+    const mirror *m = mirror_of(block);
+    return m->was_on_host || (m->state & ST_ON_HOST);
+}
+
 void st_mirror_set(void *block, int state) { mirror_of(block)->state = state; }
 
 void st_mirror_outdate(void *block, int all) {
@@ -57,6 +79,7 @@ void st_mirror_outdate(void *block, int all) {
 
 static st_status download(mirror *m, const void *block) {
     if (m->state & ST_ON_HOST) return ST_OK;
+    m->was_on_host = true;
     const st_status status = st_accel_download(m->device, m->buffer, m->dtype, 0, m->count, (void *)(uintptr_t)block);
     if (status == ST_OK) m->state |= ST_ON_HOST;
     return status;
@@ -121,6 +144,7 @@ static st_status acquire(mirror *m, const st_ndarray *array, int access, st_acce
         if (status == ST_OK) st_accel_track_copies(m->buffer, &m->state);
     }
     if (status != ST_OK || access != ST_KEEP || (m->state & ST_ON_DEVICE)) return status;
+    m->was_on_host = true;
     status = st_accel_upload(m->device, m->buffer, m->dtype, 0, m->count, array->block);
     if (status == ST_OK) m->state |= ST_ON_DEVICE;
     return status;

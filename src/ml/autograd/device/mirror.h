@@ -4,7 +4,7 @@
  *
  * The elements of a value on a GPU have a block of host memory, like those of any other value. Views, gradients and ownership are all
  * expressed in host addresses, so they need no second implementation. The block's header points to its mirror: a device buffer, and a note
- * of which of the two copies is current. Pages of the block are touched only if the elements are downloaded.
+ * of which of the two copies is current. Pages of the block are touched only if the elements are downloaded (reserved_pages.h).
  *
  *                          host      device
  *     no mirror            current   -          a new block, or the result of a host fallback
@@ -21,8 +21,16 @@
 #include "autograd/tape.h"
 #include "primitives/accelerator.h"
 
-/* Zeroed blocks that outlive tapes: parameters, their gradients and optimizer state. Returns NULL if size is 0 or memory runs out. */
-void *st_block_allocate(const st_host *host, size_t size);
+/* Whether a value's block will probably stay untouched. The host computes in f64 for a device. */
+static inline bool st_lives_on_device(const st_value *value) {
+    return value->device != NULL && st_real_dtype(value->tensor.dtype) != ST_F64;
+}
+
+/*
+ * Zeroed blocks that outlive tapes: parameters, their gradients and optimizer state. They have the size and the device of a value. Returns
+ * NULL if that is empty or memory runs out.
+ */
+void *st_block_allocate(const st_host *host, const st_value *like);
 void st_block_release(const st_host *host, void *block, size_t size);
 
 /* Frees the attachment of a block (arena.h). */
@@ -30,6 +38,9 @@ void st_mirror_free(const st_host *host, void *mirror);
 
 /* Which copies of a block are current: ST_ON_HOST, ST_ON_DEVICE or both. */
 int st_mirror_state(const void *block);
+
+/* Whether the host has read or written a block that has a mirror. */
+bool st_mirror_was_on_host(const void *block);
 
 /* Sets the state of a block that has been acquired. */
 void st_mirror_set(void *block, int state);

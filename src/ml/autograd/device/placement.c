@@ -145,19 +145,31 @@ static st_status upload(const st_tape *tape, const void *from, const st_ndarray 
     return status;
 }
 
-/*
- * Floats are uploaded at once, so that a lack of memory is reported here. Integers and complex numbers keep their host copy, and go at
- * their first use.
- */
-static st_status transfer(const st_tape *tape, const st_ndarray *from, const st_ndarray *to) {
-    const int is_uploaded = to->device != NULL && st_has_gradient(to->dtype) && st_accel_size(to->dtype) > 0;
-    if (is_uploaded && st_is_on_host(from) && st_is_dense(from->axes, from->shape, from->strides)) return upload(tape, from->data, to);
+/* Writes the host's copy of a contiguous array. */
+static st_status copy_to_host(const st_tape *tape, const st_ndarray *from, const st_ndarray *to) {
     st_status status = st_is_on_host(from) || st_real_dtype(from->dtype) == ST_F64 ? ST_E_UNSUPPORTED : download(tape, from, to->data);
     if (status == ST_E_UNSUPPORTED) {
         status = from->device != NULL ? st_mirror_fetch(from->block) : ST_OK;
         if (status == ST_OK) st_strided_copy(st_tape_workers(tape), from, to);
     }
-    return status == ST_OK && is_uploaded ? upload(tape, to->data, to) : status;
+    return status;
+}
+
+/*
+ * Floats are uploaded at once, so that a lack of memory is reported here. Integers and complex numbers keep their host copy, and go at
+ * their first use.
+ */
+static st_status transfer(st_tape *tape, const st_ndarray *from, const st_ndarray *to) {
+    if (to->device == NULL || !st_has_gradient(to->dtype) || st_accel_size(to->dtype) == 0) return copy_to_host(tape, from, to);
+    if (st_is_on_host(from) && st_is_dense(from->axes, from->shape, from->strides)) return upload(tape, from->data, to);
+
+    st_ndarray staged;
+    st_strided_contiguous(&staged, st_tape_try_alloc(tape, to->block_bytes), to->dtype, to->axes, to->shape);
+    if (staged.data == NULL) return st_fail(ST_E_MEMORY, "no memory for %zu bytes", to->block_bytes);
+    st_status status = copy_to_host(tape, from, &staged);
+    if (status == ST_OK) status = upload(tape, staged.data, to);
+    st_tape_free(tape, staged.data);
+    return status;
 }
 
 /* The pass moves a gradient to the device of its value. */
@@ -168,10 +180,9 @@ st_value *st_value_move(st_value *x, st_accelerator *device) {
     st_ndarray from, to;
     if (st_is_error_value(x)) return x;
     if (x->device == device) return st_value_convert(x, x->tensor.dtype);
-    st_value *result = st_record(x->tape, &move_operation, 1, &x, x->tensor.dtype, x->tensor.axes, x->tensor.shape);
+    st_value *result = st_record_on(device, x->tape, &move_operation, 1, &x, x->tensor.dtype, x->tensor.axes, x->tensor.shape);
     if (st_is_error_value(result)) return result;
     result->reads = ST_READS_SOME;
-    result->device = device;
     st_strided_of(x, &from);
     st_strided_of(result, &to);
     if (st_count_of(x) > 0) check(x->tape, move_operation.name, transfer(x->tape, &from, &to));

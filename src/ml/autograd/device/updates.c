@@ -32,7 +32,8 @@ st_status st_device_update(st_value *parameter, const st_optimiser_options *opti
     call.weights = &weights;
     call.gradient = &gradient;
     for (int32_t i = 0; i < count; i++) {
-        states[i] = st_task_write(&task, &state[i], 1);
+        states[i] = st_task_write(&task, &state[i], steps > 1);
+        if (steps == 1) st_task_fill(&task, 0, &states[i]); /* instead of uploading zeros */
         call.state[i] = &states[i];
     }
     ST_TASK_RUN(&task, st_accel_update, &call);

@@ -50,9 +50,7 @@ st_value *st_tape_space_on(st_tape *tape, const char *name, st_dtype dtype, int3
     st_accelerator *device;
     const st_status status = device_of_tape(tape, name, &device);
     if (status != ST_OK) return tape != NULL ? st_tape_adopt_error(tape, "space", status) : NULL;
-    st_value *value = st_tape_space(tape, dtype, axes, shape, 0);
-    if (!st_is_error_value(value)) value->device = device;
-    return value;
+    return st_space_on(device, tape, dtype, axes, shape);
 }
 
 st_status st_value_upload(st_value *value) {
