@@ -208,6 +208,40 @@ static void test_out_of_memory(void **state) {
     expect_same("after the error", y, 0, 0);
 }
 
+static st_gpu_opened pretended;
+
+static st_status open_as_pretended(void *driver, st_gpu_opened *opened) {
+    const st_status status = real_calls->open(driver, opened);
+    opened->is_discrete = pretended.is_discrete;
+    opened->limits.units = pretended.limits.units;
+    return status;
+}
+
+static double max_work_if(bool is_discrete, uint32_t units) {
+    st_accelerator *other;
+    st_gpu_calls calls = *(real_calls = gpu->calls);
+    calls.open = open_as_pretended;
+    pretended = (st_gpu_opened){.is_discrete = is_discrete, .limits.units = units};
+    gpu->gpu->calls = &calls;
+    const st_status status = st_accel_create(context, gpu->position, gpu->gpu, &other);
+    gpu->gpu->calls = real_calls;
+    OK(status);
+    const double max_work = other->max_work;
+    other->client.close(&other->client);
+    return max_work;
+}
+
+static void test_large_gpus_get_longer_dispatches(void **state) {
+    (void)state;
+    if (st_gpu_is_simt(gpu->info.caps.backend)) {
+        assert_true(max_work_if(false, 1) == 16e9);
+        assert_true(max_work_if(false, 132) == 64e9);
+    } else {
+        assert_true(max_work_if(false, 16) == 8e9);
+        assert_true(max_work_if(true, 0) == 64e9);
+    }
+}
+
 static void test_a_forked_child_gets_an_error(void **state) {
     (void)state;
     const twin x = random_twin(ST_F32, 1, 1, SHAPE(10));
@@ -267,6 +301,7 @@ int main(void) {
                                        DEVICE_TEST(test_more_than_one_binding),
                                        DEVICE_TEST(test_min_max_and_clamp_keep_their_type),
                                        DEVICE_TEST(test_out_of_memory),
+                                       DEVICE_TEST(test_large_gpus_get_longer_dispatches),
                                        DEVICE_TEST(test_a_forked_child_gets_an_error),
                                        DEVICE_TEST(test_a_lost_device)};
     return run_on_device(tests, sizeof tests / sizeof tests[0]);

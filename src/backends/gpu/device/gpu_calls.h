@@ -85,6 +85,7 @@ typedef struct st_gpu_opened {
     uint64_t cache_bytes;  /* the last-level cache, or a guess */
     double timeout;        /* seconds per wait */
     int breaks_captures;   /* work in one thread would invalidate another's graph capture */
+    bool is_discrete;      /* WebGPU reports a discrete adapter */
 } st_gpu_opened;
 
 enum { ST_GPU_COMPILER_KEY_BYTES = 300 };

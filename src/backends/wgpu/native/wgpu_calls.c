@@ -10,6 +10,7 @@ static st_status open_device(void *argument, st_gpu_opened *opened) {
     if (status != ST_OK) return status;
     *opened = (st_gpu_opened){.limits = device->opened.limits, .buffer_bytes = device->opened.buffer_bytes, .timeout = device->timeout};
     opened->cache_bytes = device->info.software ? 1 << 20 : 64 << 20; /* WebGPU does not report it */
+    opened->is_discrete = device->is_discrete;
     return status;
 }
 

@@ -25,6 +25,18 @@ static void close_accelerator(st_gpu_client *client) {
     st_release(&host, device, sizeof *device);
 }
 
+/*
+ * An integrated GPU needs a fraction of a second for the base amount, and Windows resets a GPU after 2 s. Others get eight times as much,
+ * unless they have fewer than four multiprocessors.
+ */
+static double max_work_of(const st_accelerator *device) {
+    enum { MAX_FACTOR = 8, FACTOR_PER_UNIT = 2 };
+    const double base = 8e9;
+    const int64_t units = device->opened.limits.units;
+    if (st_gpu_is_simt(device->info.caps.backend) && units > 0) return base * (double)st_least(FACTOR_PER_UNIT * units, MAX_FACTOR);
+    return device->opened.is_discrete ? base * MAX_FACTOR : base;
+}
+
 st_status st_accel_create(st_context *context, int32_t position, st_gpu_self *gpu, st_accelerator **out) {
     const st_registered *registered = &context->registry.items[position];
     const uint64_t most_bound = (uint64_t)1 << 32; /* offsets in kernels have 32 bits */
@@ -46,6 +58,7 @@ st_status st_accel_create(st_context *context, int32_t position, st_gpu_self *gp
     st_status status = st_gpu_open(gpu, &device->opened);
     device->binding_bytes = device->opened.limits.binding_bytes < most_bound ? device->opened.limits.binding_bytes : most_bound;
     device->binding_bytes -= device->binding_bytes % ST_VECTOR_BYTES;
+    device->max_work = max_work_of(device);
     if (status == ST_OK) status = gpu->calls->make(gpu->device, ST_BINDING_ALIGNMENT, &device->faults);
     if (status == ST_OK) status = gpu->calls->upload(gpu->device, device->faults, 0, &no_faults, sizeof no_faults);
     if (status == ST_OK) status = st_accel_self_check(device, &(st_accel_variant){.kernel = ST_ACCEL_KERNEL_MAP});

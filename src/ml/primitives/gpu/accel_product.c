@@ -13,9 +13,6 @@
 
 _Static_assert((int)ST_MATMUL_LONGEST_PIECE <= (int)ST_LONGEST_LOOP, "a piece is one loop");
 
-/* The most multiply-adds in one dispatch: a fraction of a second on an integrated GPU. */
-static const double MOST_WORK = 8e9;
-
 enum { ROWS, COLUMNS, TERMS, BATCHES };
 
 static void find_groups(const st_accel_job *job, st_accel_group groups[4]) {
@@ -142,7 +139,7 @@ static st_status plan_product(st_accel_job *job) {
     if (st_matmul_is_thin(rows, columns, terms)) return run_as_reduction(job);
     st_status status = job->variant.threads != 0 ? ST_OK : plan_tile(job, rows, columns, terms, st_job_count(job, groups[BATCHES].axes));
     if (status != ST_OK) return status;
-    if ((double)results * (double)st_least(terms, ST_LONGEST_LOOP) > MOST_WORK) return st_job_halve(job, ~job->reduced);
+    if ((double)results * (double)st_least(terms, ST_LONGEST_LOOP) > job->device->max_work) return st_job_halve(job, ~job->reduced);
 
     const int64_t piece = st_matmul_piece(results, terms), pieces = st_divide_up(terms, piece);
     if (pieces > 1 && pieces * results <= ST_MATMUL_MOST_PARTIALS && st_job_has_room(job, pieces)) {

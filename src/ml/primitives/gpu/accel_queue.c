@@ -8,7 +8,7 @@
 #include "primitives/gpu/accel_recording.h"
 
 /* A batch with this many multiply-adds is submitted early. That keeps the GPU busy, and far from the watchdogs of operating systems. */
-static const double BATCH_WORK = 4e9;
+static double batch_work(const st_accelerator *device) { return device->max_work / 2; }
 
 st_status st_accel_lock(st_accelerator *device) {
     st_status status = device->calls->check(device->driver); /* in a forked child, the lock may never be released */
@@ -104,7 +104,7 @@ st_status st_accel_flush(st_accelerator *device) { return device->queued > 0 ? s
 /* A full batch is submitted before the next dispatch, not after its last one, so that a dispatch that fails is not queued. */
 st_status st_accel_enqueue(st_accelerator *device, const st_launch *launch, const st_accel_parameters *parameters, double work,
                            const st_accel_uses *uses) {
-    if (device->queued == ST_BATCH_DISPATCHES || device->work + work > BATCH_WORK) {
+    if (device->queued == ST_BATCH_DISPATCHES || device->work + work > batch_work(device)) {
         const st_status status = st_accel_flush(device);
         if (status != ST_OK) return status;
     }
@@ -139,7 +139,7 @@ st_status st_accel_enqueue_program(st_accelerator *device, const st_gpu_program 
         st_accel_parameters parameters = {};
         memcpy(&parameters, program->steps[i].own, sizeof program->steps[i].own);
         st_gpu_make_launch(&program->steps[i], kernels[i], &bindings, &launch);
-        status = st_accel_enqueue(device, &launch, &parameters, BATCH_WORK * ns / batch_ns / program->count, &uses);
+        status = st_accel_enqueue(device, &launch, &parameters, batch_work(device) * ns / batch_ns / program->count, &uses);
     }
     st_accel_pool_give(device, scratch);
     return status;

@@ -75,6 +75,7 @@ struct st_accelerator {
     void *driver; /* their first argument */
     st_gpu_opened opened;
     uint64_t binding_bytes; /* the most that a kernel addresses of one array */
+    double max_work;        /* of a dispatch that can be cut, in multiply-adds */
     st_device_info info;
     int32_t position; /* of the device in the context */
     void *faults;     /* st_fault_words */
