@@ -242,6 +242,36 @@ static void test_several_indices_and_bad_ones(void **state) {
     }
 }
 
+/* With a limit of 100. Broadcast inputs fit in any binding, so only their positions cut these jobs. */
+static void test_what_is_cut_and_what_is_refused(void **state) {
+    (void)state;
+    const twin x = random_twin(ST_F32, 1, 2, SHAPE(300)), index = random_twin(ST_I64, 0, 3, SHAPE(3, 1));
+    const twin out = random_twin(ST_F32, 0, 1, SHAPE(3, 50)), position = random_twin(ST_I64, 0, 1, SHAPE(1));
+    uint64_t dispatches = counts_now().dispatches;
+    reduce(ST_REDUCE_SUM, strided(x, 0, SHAPE(400, 400), SHAPE(0, 0)), 2);
+    assert_int_equal(counts_now().dispatches - dispatches, 4 * 4);
+
+    /* The two rows span 201 elements. */
+    const twin rows = strided(x, 0, SHAPE(2, 3), SHAPE(198, 0)), pairs = strided(out, 0, SHAPE(2, 3), SHAPE(3, 1));
+    const twin columns = strided(index, 0, SHAPE(3), SHAPE(1));
+    dispatches = counts_now().dispatches;
+    st_strided_take(cpu, &(st_indexed){*on_host(rows), *on_host(columns), 3, 1}, out.memory);
+    OK(st_accel_gather(gpu, &(st_accel_indexed){rows.array, 1, 0, {{&columns.array, 3, 1}}}, &pairs.array));
+    assert_int_equal(counts_now().dispatches - dispatches, 2);
+
+    dispatches = counts_now().dispatches;
+    const st_accel_array ramp = st_accel_contiguous(NULL, ST_I64, SHAPE(3, 50)), terms = strided(x, 0, SHAPE(201), SHAPE(1)).array;
+    const st_accel_indexed table = {strided(x, 0, SHAPE(3, 50), SHAPE(0, 1)).array, 1, 0, {{&index.array, 3, 50}}};
+    const st_accel_reduce_call search = {.kind = ST_REDUCE_ARGMAX, .type = ST_F32, .operands = {&terms}, .out = &position.array};
+    assert_int_equal(st_accel_copy(gpu, &ramp, &out.array), ST_E_UNSUPPORTED);
+    assert_int_equal(st_accel_gather(gpu, &table, &out.array), ST_E_UNSUPPORTED);
+    assert_int_equal(st_accel_scatter(gpu, ST_REDUCE_SUM, &table, &out.array), ST_E_UNSUPPORTED);
+    assert_non_null(strstr(st_last_message(), "indexed axes"));
+    assert_int_equal(st_accel_reduce(gpu, &search), ST_E_UNSUPPORTED);
+    assert_int_equal(counts_now().dispatches, dispatches);
+    expect_same("gathered", out, 0, 0);
+}
+
 /* `x` is a matrix, and the positions are written transposed if lo is odd. */
 static void select_ranks(twin x, int descending, int64_t lo, int64_t hi) {
     const int64_t rows = x.array.shape[0];
@@ -294,22 +324,28 @@ static void test_selection(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {DEVICE_TEST(test_strides_and_overlaps),
                                        SMALL_BINDINGS(test_strides_and_overlaps),
+                                       FEW_POSITIONS(test_strides_and_overlaps, 1000),
                                        DEVICE_TEST(test_formulas_numbers_and_ramps),
                                        SMALL_BINDINGS(test_formulas_numbers_and_ramps),
                                        DEVICE_TEST(test_gradient_of_a_broadcast),
                                        SMALL_BINDINGS(test_gradient_of_a_broadcast),
+                                       FEW_POSITIONS(test_gradient_of_a_broadcast, 500),
                                        DEVICE_TEST(test_reductions),
                                        SMALL_BINDINGS(test_reductions),
+                                       FEW_POSITIONS(test_reductions, 9450),
                                        DEVICE_TEST(test_scans),
                                        DEVICE_TEST(test_two_byte_elements),
                                        SMALL_BINDINGS(test_two_byte_elements),
                                        DEVICE_TEST(test_selection),
                                        DEVICE_TEST(test_gather_and_scatter),
                                        SMALL_BINDINGS(test_gather_and_scatter),
+                                       FEW_POSITIONS(test_gather_and_scatter, 9990),
                                        DEVICE_TEST(test_long_scans),
                                        SMALL_BINDINGS(test_long_scans),
                                        DEVICE_TEST(test_sorted_scatters),
                                        SMALL_BINDINGS(test_sorted_scatters),
+                                       FEW_POSITIONS(test_sorted_scatters, 4499),
+                                       FEW_POSITIONS(test_what_is_cut_and_what_is_refused, 100),
                                        DEVICE_TEST(test_several_indices_and_bad_ones)};
     return run_on_device(tests, sizeof tests / sizeof tests[0]);
 }

@@ -112,6 +112,7 @@ static void test_long_sums_are_not_cut_short(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {DEVICE_TEST(test_matrices),
                                        SMALL_BINDINGS(test_matrices),
+                                       FEW_POSITIONS(test_matrices, 2000),
                                        DEVICE_TEST(test_few_rows),
                                        SMALL_BINDINGS(test_few_rows),
                                        DEVICE_TEST(test_attention_scores),

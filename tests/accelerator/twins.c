@@ -56,6 +56,7 @@ int free_twins(void **state) {
     }
     gpu->binding_bytes = binding_bytes;
     gpu->opened.limits.groups = max_groups;
+    gpu->max_positions = INT32_MAX;
     random_state = 0;
     return counts_now().used_bytes == 0 ? 0 : -1;
 }
@@ -64,6 +65,11 @@ int shrink_bindings(void **state) {
     (void)state;
     gpu->binding_bytes = 12 << 10;
     gpu->opened.limits.groups = 2;
+    return 0;
+}
+
+int limit_positions(void **state) {
+    gpu->max_positions = *(const int64_t *)*state;
     return 0;
 }
 

@@ -31,12 +31,17 @@ int run_on_device(const struct CMUnitTest *tests, size_t count);
 
 /*
  * Each test frees its twins at the end. SMALL_BINDINGS runs it with bindings of a few KiB, so that small arrays are split, and with
- * dispatches two workgroups wide, so that an odd number leaves one idle.
+ * dispatches two workgroups wide, so that an odd number leaves one idle. FEW_POSITIONS lowers the limit of 2^31 - 1 positions.
  */
 int free_twins(void **state);
 int shrink_bindings(void **state);
+int limit_positions(void **state);
 #define DEVICE_TEST(test) cmocka_unit_test_teardown(test, free_twins)
 #define SMALL_BINDINGS(test) {#test "_in_small_bindings", test, shrink_bindings, free_twins, NULL}
+#define FEW_POSITIONS(test, limit)                                                                                                         \
+    {                                                                                                                                      \
+        #test "_with_few_positions", test, limit_positions, free_twins, &(int64_t) { limit }                                               \
+    }
 
 #define SHAPE(...) (int32_t)(sizeof((int64_t[]){__VA_ARGS__}) / sizeof(int64_t)), ((const int64_t[]){__VA_ARGS__})
 #define OK(call) expect_ok(call, #call, __FILE__, __LINE__)

@@ -9,8 +9,9 @@
  * Inputs are broadcast as in NumPy, and may overlap outputs in any way. An output must not address an element twice. Arrays may be empty,
  * and larger than one binding. Shapes are not validated. Two runs on one device give bit-identical results.
  *
- * Errors: ST_E_UNSUPPORTED if the device has no kernel for a call (an f64 or complex operand, a host-only operator, 2^31 or more elements),
- * in which case nothing has changed and the caller can compute on the host; ST_E_MEMORY; ST_E_DEVICE if the device is lost.
+ * Errors: ST_E_UNSUPPORTED if the device has no kernel for a call (an f64 or complex operand, a host-only operator, an index or a
+ * position beyond 32 bits), in which case nothing has changed and the caller can compute on the host; ST_E_MEMORY; ST_E_DEVICE if the
+ * device is lost.
  */
 #ifndef ST_PRIMITIVES_ACCELERATOR_H
 #define ST_PRIMITIVES_ACCELERATOR_H

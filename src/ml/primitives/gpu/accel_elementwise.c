@@ -38,13 +38,22 @@ st_status st_accel_copy(st_accelerator *device, const st_accel_array *from, cons
                                                      .out = to});
 }
 
+enum { SLOT_POSITION = 1 };
+
+/* The kernel's positions have 32 bits, so each part of a job counts from 0, and advances the generator instead. */
+static st_status plan_dropout(st_accel_job *job) {
+    st_job_skip_draws(job, (uint64_t)job->slots[SLOT_POSITION].offset);
+    job->slots[SLOT_POSITION].offset = 0;
+    return st_plan_elements(job);
+}
+
 st_status st_accel_dropout(st_accelerator *device, const st_accel_array *x, uint64_t start, uint32_t bound, double scale,
                            const st_accel_array *out, int add) {
     st_accel_job job;
-    st_job_begin(&job, device, ST_ACCEL_KERNEL_DROPOUT, 0, ST_F32, st_plan_elements);
+    st_job_begin(&job, device, ST_ACCEL_KERNEL_DROPOUT, 0, ST_F32, plan_dropout);
     st_job_read(&job, 0, x, 0);
     st_job_write(&job, ST_SLOT_OUT, out);
-    st_job_read_position(&job, 1, ST_JOB_AXES);
+    st_job_read_position(&job, SLOT_POSITION, ST_JOB_AXES);
     st_job_set_scale(&job, scale);
     job.flags = add ? ST_JOB_ADD : 0;
     job.is_random = 1;

@@ -23,7 +23,6 @@ static void read_indices(st_accel_job *job, const st_accel_indexed *indexed, int
         job->args[i] = 1;
         if (i >= indexed->count) continue;
         const int64_t size = indexed->axes[i].size, length = (size > 0 ? size - 1 : 0) * indexed->axes[i].stride;
-        if (size > INT32_MAX) job->status = st_fail(ST_E_UNSUPPORTED, "GPU kernels take fewer than 2^31 elements");
         st_accel_array index = *indexed->axes[i].index;
         if (index.buffer == NULL && index.axes == 0)
             index = (st_accel_array){.offset = index.offset, .dtype = ST_I64, .axes = 1, .shape = {1}};
@@ -31,6 +30,9 @@ static void read_indices(st_accel_job *job, const st_accel_indexed *indexed, int
         job->args[i] = (uint32_t)size;
         job->args[4 + i] = (uint32_t)indexed->axes[i].stride;
         frame->reach[length > 0] += length;
+        /* An index may point anywhere, so these axes cannot be halved. */
+        if (size > job->device->max_positions || frame->reach[1] - frame->reach[0] >= job->device->max_positions)
+            job->status = st_fail(ST_E_UNSUPPORTED, "GPU kernels take indexed axes that span fewer than 2^31 elements");
     }
 }
 
@@ -192,13 +194,12 @@ static st_status scatter_in_parts(st_accel_job *job) {
     return status;
 }
 
-/* Several jobs need inputs that the earlier ones do not overwrite. One job also reports what is too large before it changes anything. */
+/* Several jobs need inputs that the earlier ones do not overwrite. */
 static int needs_one_job(const st_accel_job *job) {
     const st_accel_slot *frame = &job->slots[ST_SLOT_OUT];
-    const int64_t count = st_job_count(job, ST_JOB_AXES), size = st_accel_size(job->variant.slots[ST_SLOT_OUT].dtype);
     for (int slot = 0; slot <= ST_ACCEL_INDICES; slot++)
         if (job->slots[slot].buffer == frame->buffer) return 1;
-    return count == 0 || count > INT32_MAX || (int64_t)frame->buffer->bytes > size * INT32_MAX;
+    return st_job_count(job, ST_JOB_AXES) == 0;
 }
 
 st_status st_accel_scatter(st_accelerator *device, int32_t kind, const st_accel_indexed *indexed, const st_accel_array *source) {

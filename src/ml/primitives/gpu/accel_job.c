@@ -77,6 +77,14 @@ static void bind_array(st_accel_job *job, int slot, const st_accel_array *array,
     }
 }
 
+/* The number of elements from the lowest that a slot addresses to the highest. */
+static int64_t span_of(const st_accel_job *job, int slot) {
+    const st_accel_slot *array = &job->slots[slot];
+    int64_t span = 1 + array->reach[1] - array->reach[0];
+    for (int axis = 0; axis < ST_TENSOR_AXES; axis++) span += (job->shape[axis] - 1) * llabs(array->strides[axis]);
+    return span;
+}
+
 void st_job_read(st_accel_job *job, int slot, const st_accel_array *array, st_dtype through) {
     if (array == NULL) return;
     if (array->buffer == NULL && array->axes == 0) {
@@ -87,6 +95,8 @@ void st_job_read(st_accel_job *job, int slot, const st_accel_array *array, st_dt
         return;
     }
     bind_array(job, slot, array, array->buffer != NULL ? ST_ROLE_INPUT : ST_ROLE_RAMP, st_accel_stored_as(array->dtype));
+    if (array->buffer == NULL && span_of(job, slot) > job->device->max_positions)
+        job->status = st_fail(ST_E_UNSUPPORTED, "GPU kernels take ramps of fewer than 2^31 elements");
     if (through == 0 || through == array->dtype || through == job->variant.type) return;
     if (st_accel_size(through) == 0) refuse_dtype(job, through);
     job->variant.slots[slot].through = (uint8_t)through;
@@ -318,10 +328,18 @@ static st_status halve_widest(const st_accel_job *job, int slot, uint32_t axes) 
 
 st_status st_job_halve(const st_accel_job *job, uint32_t axes) { return halve_widest(job, -1, axes); }
 
+/* Ramps and windowed arrays need not fit in a binding, but their offsets have 32 bits too. */
+static bool is_too_wide(const st_accel_job *job, int slot) {
+    if (job->variant.slots[slot].role == ST_ROLE_RAMP || job->slots[slot].is_windowed)
+        return span_of(job, slot) > job->device->max_positions;
+    return has_binding(job, slot) && extent_of(job, slot).count > most_bound(job, slot);
+}
+
 st_status st_job_split(st_accel_job *job) {
     for (int slot = 0; slot < ST_SLOTS; slot++)
-        if (has_binding(job, slot) && !job->slots[slot].is_windowed && extent_of(job, slot).count > most_bound(job, slot))
-            return halve_widest(job, slot, ~job->whole);
+        if (is_too_wide(job, slot)) return halve_widest(job, slot, ~job->whole);
+    if (st_job_count(job, ~job->reduced) > job->device->max_positions) return st_job_halve(job, ~job->reduced & ~job->whole);
+    if (st_job_count(job, job->reduced) > job->device->max_positions) return st_job_halve(job, job->reduced & ~job->whole);
     return job->planner(job);
 }
 
@@ -393,11 +411,7 @@ static st_status track_faults(st_accel_job *job) {
 
 st_status st_job_run(st_accel_job *job) {
     st_accelerator *device = job->device;
-    const int64_t results = st_job_count(job, ~job->reduced);
-    if (job->status != ST_OK || results == 0) return job->status;
-    int is_huge = results > INT32_MAX || st_job_count(job, job->reduced) > INT32_MAX;
-    for (int slot = 0; slot < ST_SLOTS; slot++) is_huge |= job->slots[slot].is_windowed && extent_of(job, slot).count > INT32_MAX;
-    if (is_huge) return st_fail(ST_E_UNSUPPORTED, "GPU kernels take fewer than 2^31 elements");
+    if (job->status != ST_OK || st_job_count(job, ~job->reduced) == 0) return job->status;
 
     st_accel_buffer *temporaries[ST_SLOTS] = {NULL};
     st_status status = st_accel_lock(device);

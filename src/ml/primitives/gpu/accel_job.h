@@ -4,7 +4,7 @@
  *
  * 1. The arrays are bound to the kernel's slots, and broadcast to one shape of 8 axes.
  * 2. An input in an output's buffer is copied, since WebGPU cannot both read and write a buffer through two bindings.
- * 3. The job is halved until every array fits in a binding.
+ * 3. The job is halved until every array fits in a binding, and its positions fit in 31 bits.
  * 4. The primitive's planner sorts the axes into up to four groups, such as the rows, columns, terms and batches of a product. Within a
  *    group, axes merge where the strides allow it. A kernel decodes a position in each group into offsets (`walk` in parameters.wgsl).
  */
@@ -97,6 +97,13 @@ st_status st_job_halve(const st_accel_job *job, uint32_t axes);
 
 /* Restricts a job to the first (0) or second (1) half of an axis. */
 void st_job_keep_half(st_accel_job *job, int axis, int which);
+
+/* Advances the dropout generator in the first two args by so many elements. */
+static inline void st_job_skip_draws(st_accel_job *job, uint64_t count) {
+    const uint64_t start = (job->args[0] | (uint64_t)job->args[1] << 32) + 0x9e3779b97f4a7c15 * count;
+    job->args[0] = (uint32_t)start;
+    job->args[1] = (uint32_t)(start >> 32);
+}
 
 /* Queues the kernel for `count` items, `per_group` to a workgroup. `work` is in multiply-adds, or their equivalent. */
 st_status st_job_dispatch(const st_accel_job *job, const st_accel_group groups[4], int64_t count, int64_t per_group, double work);

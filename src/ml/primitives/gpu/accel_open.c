@@ -58,6 +58,7 @@ st_status st_accel_create(st_context *context, int32_t position, st_gpu_self *gp
     st_status status = st_gpu_open(gpu, &device->opened);
     device->binding_bytes = device->opened.limits.binding_bytes < most_bound ? device->opened.limits.binding_bytes : most_bound;
     device->binding_bytes -= device->binding_bytes % ST_VECTOR_BYTES;
+    device->max_positions = INT32_MAX;
     device->max_work = max_work_of(device);
     if (status == ST_OK) status = gpu->calls->make(gpu->device, ST_BINDING_ALIGNMENT, &device->faults);
     if (status == ST_OK) status = gpu->calls->upload(gpu->device, device->faults, 0, &no_faults, sizeof no_faults);

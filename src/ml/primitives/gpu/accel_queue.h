@@ -75,6 +75,7 @@ struct st_accelerator {
     void *driver; /* their first argument */
     st_gpu_opened opened;
     uint64_t binding_bytes; /* the most that a kernel addresses of one array */
+    int64_t max_positions;  /* of a dispatch's results, and of its terms: kernels count in 32 bits */
     double max_work;        /* of a dispatch that can be cut, in multiply-adds */
     st_device_info info;
     int32_t position; /* of the device in the context */
