@@ -78,8 +78,8 @@ static void check(const struct family *family, int32_t kind, int64_t cols, int64
     const int64_t need = st_gpu_shared_need(&request, &choice, &roomy);
     if (need == 0) {
         const st_gpu_method *method = st_gpu_method_of(&(st_gpu_call){.request = &request, .choice = &choice, .caps = &roomy});
-        assert_true(family->mkd == ST_MKD_FILTER ? method->serves != NULL : family->mk == ST_MK_BITONIC && !two);
-        if (family->mkd == ST_MKD_FILTER) compose(&request, &choice, 14 << 10); /* a row in registers takes no more */
+        assert_true(family->mk == ST_MK_SHARED ? method->serves != NULL : family->mk == ST_MK_BITONIC && !two);
+        if (family->mk == ST_MK_SHARED) compose(&request, &choice, 14 << 10); /* a row in registers takes no more */
         return;
     }
     const char *kernel = compose(&request, &choice, need);
