@@ -45,10 +45,7 @@ pack() {
     node $esbuild --define:import.meta.url=undefined --format=iife --global-name=spiraltorch --minify "--outfile=$package/spiraltorch.global.js"
     cp web/src/spiraltorch.d.ts "$package/spiraltorch.d.cts"
     rm -rf "$work/site"
-    mkdir "$work/site"
-    cp -r "$package" "$work/site/spiraltorch"
-    cp -r web/index.html web/style.css web/icon.svg web/canvas web/mammals web/mesh web/names web/pictures web/report web/tuner "$work/site/"
-    node tools/pack_pictures.mjs "$work/site/pictures/fashion.bin"
+    sh tools/pack_pages.sh "$package" "$work/site"
     archive=$work/spiraltorch-$version.tgz
     tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$(git log -1 --format=%ct)" --mode=a+r -czf "$archive" package
     say "$archive: $(wc -c <"$archive") bytes"

@@ -184,10 +184,10 @@ async function openTab(send, url, deadline, source = '') {
 /**
  * Runs `use` with a headless Chromium, as { origin, open(path, script), cpuSeconds() }. open runs the script before the page's own, and
  * resolves to a tab, with evaluate, until, clickAt, reload, screenshot and close. webgpu: composites on SwiftShader, which a WebGPU canvas
- * needs.
+ * needs. project: the folder of /project/.
  */
-export async function withTabs(use, { seconds = 900, webgpu = false } = {}) {
-    const profile = mkdtempSync(path.join(tmpdir(), 'spiraltorch-profile-')), server = serverOf(undefined, () => '', () => {});
+export async function withTabs(use, { seconds = 900, webgpu = false, project } = {}) {
+    const profile = mkdtempSync(path.join(tmpdir(), 'spiraltorch-profile-')), server = serverOf(project, () => '', () => {});
     await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address(), origin = `http://127.0.0.1:${port}`, [program, words] = browsers.chromium(profile, port);
     const graphics = webgpu ? ['--use-vulkan=swiftshader', '--use-angle=swiftshader'] : ['--disable-gpu'];
