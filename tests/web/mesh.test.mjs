@@ -4,6 +4,7 @@
 // ST_TEST_SCREENSHOT names a PNG file for a screenshot of a tab.
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { createInterface } from 'node:readline';
@@ -135,15 +136,18 @@ for (const [steps, expected] of [[[100, 200], 1], [[200, 100], 1], [[100, 103], 
     });
 }
 
-/** Opens the demo page, and starts it. Its latest report is `last`. `script` runs before the page's own. */
-async function join(browser, address, token, label, script) {
-    const tab = await browser.open('/site/mesh/index.html', script);
+/** Fills in fields of the demo page, and starts it. Its latest report is `last`. */
+async function start(tab, fields) {
     await tab.until('!document.getElementById("start").disabled');
-    await tab.evaluate(`addEventListener('report', ({ detail }) => { globalThis.last = detail; });
-        for (const [name, value] of Object.entries(${JSON.stringify({ address, token, label })})) document.forms[0].elements[name].value = value;
+    await tab.evaluate(`globalThis.last = undefined;
+        addEventListener('report', ({ detail }) => { globalThis.last = detail; });
+        for (const [name, value] of Object.entries(${JSON.stringify(fields)})) document.forms[0].elements[name].value = value;
         document.getElementById('start').click()`);
     return tab;
 }
+
+/** Opens the demo page, and starts it. `script` runs before the page's own. */
+const join = async (browser, address, token, label, script) => start(await browser.open('/site/mesh/index.html', script), { address, token, label });
 
 /** Starts Python. `expect` resolves to the match of the next line that matches a pattern. */
 function runPython(t, words) {
@@ -157,14 +161,18 @@ function runPython(t, words) {
     return { child, expect };
 }
 
-async function runExample(t, browser) {
-    const { child, expect } = runPython(t, [example, '--listen', 'ws://127.0.0.1:*', '--origin', browser.origin]);
+async function runExample(t, { origin }) {
+    const { child, expect } = runPython(t, [example, '--listen', 'ws://127.0.0.1:*', '--origin', origin]);
     const [, token] = await expect(/^token: (.*)/), [, address] = await expect(/^listening on (.*)/);
     return { child, expect, token, address };
 }
 
 const skip = missing('chromium') || (lacksPython && 'no Python with spiraltorch, NumPy, pyzmq and websockets');
-const WARNING = 'document.getElementById("warning").value';
+const WARNING = 'document.getElementById("warning").value', CLASS = 'document.forms[0].elements.label.value';
+/** Waits until the page shows a state, and a reason that matches. */
+const shows = (tab, state, reason = /^$/) =>
+    tab.until(`document.getElementById('status').value.startsWith('${state} ') && ${reason}.test(document.getElementById('reason').value)`);
+const finish = (tab) => tab.evaluate('document.getElementById("finish").click()');
 
 // It descends toward 0, and the tab toward 1.
 const QUADRATIC = `
@@ -240,25 +248,59 @@ test('the page shows its real state', { skip }, (t) => withTabs(async (browser) 
     const reports = await first.evaluate('reports');
     assert.ok(reports <= 2, `${reports} reports`);
     await first.evaluate('globalThis.isBusy = false');
-
-    const tabs = [first, await join(browser, address, token, 1)], isRejected = `/Choose the other class/.test(${WARNING}) && last.state === 'stopped'`;
-    let rejected;
-    for (const deadline = Date.now() + 600_000; !rejected;) {
-        assert.ok(Date.now() < deadline, 'neither tab was told to choose the other class');
-        for (const tab of tabs) if (await tab.evaluate(`new Promise((resolve) => setTimeout(resolve, 50)).then(() => ${isRejected})`)) rejected = tab;
-    }
-    await rejected.evaluate('const { label } = document.forms[0].elements; label.value = 2; label.dispatchEvent(new Event("change"))');
-    await rejected.until(`last.state === 'training' && last.steps > 20 && ${WARNING} === ''`);
 }));
+
+const BLOCK_STORAGE = `Object.defineProperty(window, 'sessionStorage', { get() { throw new DOMException('blocked', 'SecurityError'); } })`;
+
+test('a refused token or origin ends the attempt, and spaces around a token do no harm', { skip }, (t) => withTabs(async (browser) => {
+    const elsewhere = await runExample(t, { origin: 'http://127.0.0.1:1' }), { child, token, address } = await runExample(t, browser);
+    const tab = await join(browser, elsewhere.address, elsewhere.token, 1, BLOCK_STORAGE);
+    await shows(tab, 'stopped', new RegExp(`--origin ${browser.origin}$`));
+    await shows(await start(tab, { address, token: 'wrong' }), 'stopped', /token is missing or not valid/);
+    await shows(await start(tab, { address: 'http://127.0.0.1:1' }), 'stopped', /expected an address/);
+    await shows(await start(tab, { address, token: ` ${token}\t ` }), 'training');
+    child.kill();
+    await shows(tab, 'stopped', /Python has ended/);
+}, { seconds: 300 }));
+
+test('the example checks its address, and ends without waiting if no tab came', { skip }, () => {
+    const run = (address) => spawnSync(python, [example, '--listen', address], { encoding: 'utf8', input: '\n\n' });
+    assert.match(run('ws://127.0.0.1').stderr, /is not a loopback address/);
+    const { status, stderr } = run('ws://localhost:*');
+    assert.deepEqual([status, stderr], [0, '']);
+});
+
+test('a new tab takes the free class, and a good model survives a reload and Finish', { skip }, (t) => withTabs(async (browser) => {
+    const { child, expect, token, address } = await runExample(t, browser), exit = once(child, 'exit');
+    const first = await join(browser, address, token, 1);
+    await first.until(`last.state === 'training'`);
+    const second = await join(browser, address, token, 1);
+    await second.until(`last.state === 'training' && ${CLASS} === '2'`);
+    await shows(await join(browser, address, token, 1), 'stopped', /Two other tabs/);
+    await first.until('last.accuracy > 0.98');
+    assert.deepEqual(await first.evaluate(`[last.state, ${CLASS}]`), ['training', '1']);
+
+    await second.reload();
+    await shows(first, 'paused', /purple tab has left/);
+    const pausedAt = await first.evaluate('last.steps');
+    const [stepsLater, kept] = await first.evaluate('new Promise((resolve) => setTimeout(() => resolve([last.steps, last.accuracy]), 2000))');
+    t.diagnostic(`accuracy without the second tab: ${kept}`);
+    assert.equal(stepsLater, pausedAt);
+    assert.ok(kept > 0.9, `${kept}`);
+    assert.equal(await second.evaluate(CLASS), '2');
+    await (await start(second, { address, token })).until('last.steps > 100 && last.accuracy > 0.98');
+
+    await finish(second);
+    for (const tab of [first, second]) await shows(tab, 'finished', /Finish was clicked in the purple tab/);
+    const [summary, final] = await expect(/^after .*: ([\d.]+)% accuracy;/);
+    t.diagnostic(summary);
+    assert.ok(final > 90, summary);
+    assert.deepEqual(await exit, [0, null]);
+}, { seconds: 600 }));
 
 test('two tabs and a Python agent reach one model, with a tab closed and reopened', { skip }, async (t) => {
     await withTabs(async (browser) => {
         const { child, expect, token, address } = await runExample(t, browser);
-
-        const stranger = await join(browser, address, 'wrong', 1);
-        await stranger.until(`/the token is missing or not valid/.test(${WARNING})`);
-        await stranger.close();
-
         const tabs = [await join(browser, address, token, 1), await join(browser, address, token, 2)];
         await tabs[1].until(`globalThis.last?.steps >= ${steps / 3}`);
         await tabs[1].close();
@@ -266,14 +308,13 @@ test('two tabs and a Python agent reach one model, with a tab closed and reopene
         await tabs[1].until(`globalThis.last?.steps >= ${2 * steps / 3}`);
         if (screenshot) writeFileSync(screenshot, await tabs[1].screenshot());
         child.stdin.write('\n');
-        await expect(/^paused/);
-        for (const tab of tabs) await tab.evaluate('document.getElementById("finish").click()');
-        for (const tab of tabs) await tab.until('last.state.startsWith("waiting")');
+        await expect(/^paused: Python/);
+        for (const tab of tabs) await shows(tab, 'paused', /Python has paused/);
         child.stdin.end('\n');
 
         const models = [];
         for (const tab of tabs) {
-            await tab.until('last.state === "settled"');
+            await shows(tab, 'finished', /Enter was pressed/);
             models.push(await tab.evaluate('Object.fromEntries(Object.entries(last.model).map(([name, values]) => [name, [...values]]))'));
         }
         const [summary, own, central] = await expect(/^after .* ([\d.]+)% accuracy; .* ([\d.]+)%$/), biases = (await expect(/^output biases: (.*)/))[1].split(' ');

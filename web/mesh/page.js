@@ -3,9 +3,20 @@
 import { accuracy, CLASSES, pointOf, POINTS, predict } from './classifier.js';
 
 const COLORS = [[11, 127, 138], [222, 122, 24], [134, 76, 191]], REACH = 2.2, CELLS = 56;
-const [form, canvas, status, warning, start, finish] = ['form', 'canvas', 'status', 'warning', 'start', 'finish'].map((id) => document.getElementById(id));
+const [form, canvas, status, reason, warning, start, finish] = ['form', 'canvas', 'status', 'reason', 'warning', 'start', 'finish']
+    .map((id) => document.getElementById(id));
 const context = canvas.getContext('2d'), regions = new OffscreenCanvas(CELLS, CELLS);
+const CLASS_KEY = 'spiraltorch-mesh-class';
 let worker, state;
+
+/** The class is kept across a reload, unless the browser blocks its storage. */
+function withStorage(/** @type {(storage: Storage) => void} */ use) {
+    try {
+        use(sessionStorage);
+    } catch {
+        // the lobby still assigns a free class
+    }
+}
 
 function drawRegions(model) {
     const image = new ImageData(CELLS, CELLS), at = (cell) => ((cell + 0.5) / CELLS * 2 - 1) * REACH;
@@ -39,12 +50,18 @@ function show({ data }) {
         warning.value = data.warning;
         return;
     }
-    if (data.state === 'training' && state !== 'training') warning.value = ''; // what kept it from connecting is over
+    if (state === 'connecting' && data.state !== state) warning.value = ''; // what kept it from connecting is over
     state = data.state;
-    finish.disabled = state !== 'training';
-    if (!document.hidden || state === 'settled') draw(data.model);
+    if (data.label) {
+        form.elements.label.value = data.label;
+        withStorage((storage) => storage.setItem(CLASS_KEY, data.label));
+    }
+    start.disabled = form.elements.label.disabled = Boolean(data.label) && state !== 'finished' && state !== 'stopped';
+    finish.disabled = state !== 'training' && state !== 'paused';
+    if (!document.hidden || state !== 'training') draw(data.model);
     const measured = accuracy(data.model);
-    status.value = `${data.state} · ${data.steps} steps · ${(100 * measured).toFixed(1)}% accuracy on all three classes`;
+    status.value = `${state} · ${data.steps} steps · ${(100 * measured).toFixed(1)}% accuracy on all three classes`;
+    if (reason.value !== data.reason) reason.value = data.reason; // a screen reader announces each assignment
     dispatchEvent(new CustomEvent('report', { detail: { ...data, accuracy: measured } }));
     worker.postMessage('drawn');
 }
@@ -55,12 +72,14 @@ form.addEventListener('submit', (event) => {
     worker?.terminate();
     worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
     worker.onmessage = show;
-    worker.postMessage({ address: form.elements.address.value, token: form.elements.token.value, label: Number(form.elements.label.value) });
-    warning.value = state = '';
+    worker.postMessage({ address: form.elements.address.value, token: form.elements.token.value.trim(), label: Number(form.elements.label.value) });
+    warning.value = reason.value = '';
+    state = 'connecting';
     start.textContent = 'Restart';
     finish.disabled = true;
 });
 finish.addEventListener('click', () => worker.postMessage('finish'));
-form.elements.label.addEventListener('change', () => worker ? form.requestSubmit() : draw());
+form.elements.label.addEventListener('change', () => (state === 'connecting' ? form.requestSubmit() : draw()));
+withStorage((storage) => (form.elements.label.value = storage.getItem(CLASS_KEY) ?? 1));
 start.disabled = false;
 draw();

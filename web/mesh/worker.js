@@ -1,27 +1,52 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // worker.js - trains on one class, in step with the Python agent, and posts the model to the page. Workers keep running in background tabs.
+// The Lobby of examples/python/mesh_with_browsers.py assigns the class, and says when to train.
+import { checkAddress } from '../spiraltorch/dialer.js';
 import { Agent } from '../spiraltorch/mesh.js';
 import { emptyModel, POINTS, train } from './classifier.js';
 
-const LEARNING_RATE = 0.1, REPORT_MS = 250, SAME_ID = 'two agents have the id';
-const patience = 3600; // seconds; the Python agent is silent while it waits for Enter
-const model = emptyModel();
-let state = 'connecting', steps = 0, undrawn = 0, isFinishing = false;
+const LEARNING_RATE = 0.1, REPORT_MS = 250, REDIAL_MS = 1000;
+const patience = 3600; // seconds; a tab must not go on by itself while the Python process is suspended
+const model = emptyModel(), timer = setInterval(report, REPORT_MS);
+/** @type {{ label: number, address: string, state: 'training' | 'paused' | 'finishing', reason: string } | undefined} the lobby's latest */
+let order;
+/** @type {{ state: 'finished' | 'stopped', reason: string } | undefined} */
+let ending;
+let lobby, agent, reported, steps = 0, undrawn = 0;
 
-/** Posts the model, unless the page is still drawing the last one. A change of state is always posted. */
-function report(next = state) {
-    if (undrawn > 0 && next === state) return;
-    state = next;
-    undrawn++;
-    postMessage({ model, steps, state });
+/** @returns {{ state: string, reason: string }} */
+function statusNow() {
+    if (ending) return ending;
+    const hasJoined = agent && !agent.isJoining && agent.neighbours[0]?.exchanges > 0;
+    return hasJoined || order?.state === 'finishing' ? order : { state: 'connecting', reason: '' };
 }
 
-async function trainUntilFinished(agent, label) {
-    while (!isFinishing) {
-        // With one class per site, a model that trains without a neighbor forgets the other classes.
-        const trains = !agent.isJoining && agent.neighbours[0]?.exchanges > 0;
-        const next = trains ? 'training' : 'connecting';
-        if (next !== state) report(next);
+/** Posts the model, unless the page is still drawing the last one. A change of state is always posted. */
+function report() {
+    const { state, reason } = statusNow();
+    if (undrawn > 0 && state === reported) return;
+    reported = state;
+    undrawn++;
+    postMessage({ model, steps, state, reason, label: order?.label });
+}
+
+/** Leaves for good, and keeps the model. Only the first call counts. */
+function end(/** @type {'finished' | 'stopped'} */ state, /** @type {string} */ reason) {
+    if (ending) return;
+    ending = { state, reason };
+    clearInterval(timer);
+    agent?.close();
+    lobby?.close();
+    report();
+}
+
+async function trainUntilFinished(/** @type {string} */ token) {
+    const { label, address } = order, onWarning = (warning) => postMessage({ warning });
+    agent = await Agent.create(model, { id: label, neighbours: address, token, share: POINTS, joins: true, patience, onWarning });
+    if (ending) return agent.close();
+    while (order.state !== 'finishing') {
+        const { state } = statusNow(), trains = state === 'training';
+        if (state !== reported) report();
         if (trains) {
             train(model, label, LEARNING_RATE);
             steps++;
@@ -29,41 +54,40 @@ async function trainUntilFinished(agent, label) {
         await agent.step(Number(trains));
         await new Promise((resolve) => setTimeout(resolve, 4));
     }
+    await agent.settle();
+    end('finished', order.reason);
 }
 
-/** Rejects once the Python agent refuses this tab's id. */
-function watchWarnings() {
-    let onWarning;
-    const rejection = new Promise((_, reject) => {
-        onWarning = (warning) => warning.includes(SAME_ID) ? reject(new Error(warning)) : postMessage({ warning });
-    });
-    return { onWarning, rejection };
-}
-
-async function run({ address, token, label }) {
-    const { onWarning, rejection } = watchWarnings(), timer = setInterval(report, REPORT_MS);
-    let agent;
-    try {
-        agent = await Agent.create(model, { id: label, neighbours: address, token, share: POINTS, joins: true, patience, onWarning });
-        await Promise.race([rejection, trainUntilFinished(agent, label).then(() => agent.settle())]);
-        report('settled');
-    } catch ({ message }) {
-        report('stopped');
-        postMessage({ warning: message.includes(SAME_ID) ? 'Another tab sees this class already. Choose the other class.' : message });
-    } finally {
-        isFinishing = true;
-        clearInterval(timer);
-        agent?.close();
-    }
+/** Asks the lobby for a class, again and again until it answers. */
+function dial(/** @type {{ address: string, token: string, label: number }} */ request) {
+    const { address, token, label } = request;
+    lobby = new WebSocket(checkAddress(address, token));
+    lobby.onopen = () => lobby.send(JSON.stringify({ token, label }));
+    lobby.onmessage = ({ data }) => {
+        const message = JSON.parse(data), isFirst = !order;
+        if (message.refusal) return end('stopped', message.refusal);
+        order = message;
+        if (isFirst) trainUntilFinished(token).catch((error) => end('stopped', error.message));
+        report();
+    };
+    lobby.onclose = () => {
+        if (order?.state === 'finishing') return end('finished', order.reason); // Python has settled first
+        if (order || ending) return end('stopped', 'Python has ended.');
+        postMessage({ warning: `This page cannot connect to ${address}, and keeps trying. Is mesh_with_browsers.py running?` });
+        setTimeout(dial, REDIAL_MS, request);
+    };
 }
 
 onmessage = ({ data }) => {
     if (data === 'drawn') {
         undrawn--;
     } else if (data === 'finish') {
-        isFinishing = true;
-        report('waiting for the others to finish');
+        lobby.send('finish');
     } else {
-        run(data);
+        try {
+            dial(data);
+        } catch (error) {
+            end('stopped', error.message);
+        }
     }
 };
