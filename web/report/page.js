@@ -9,6 +9,7 @@ const element = (id) => document.getElementById(id), HEADINGS = ['Case', 'Sort',
 const { version = 'unknown', bugs } = await fetch('../spiraltorch/package.json').then((response) => response.json()).catch(() => ({}));
 
 function linkIssueForm(report = '') {
+    element('request').hidden = !bugs;
     if (bugs) element('issue').href = `${bugs.url}/new?${new URLSearchParams({ template: 'gpu-report.yml', report })}`;
 }
 
@@ -49,8 +50,8 @@ function show(results, st, gpu) {
     element('verdict').textContent = verdict;
     element('progress').value = results.length / caseCount;
     element('report').value = [
-        '## SpiralTorch in a browser', '', verdict, '', `- Version: ${version}`, `- GPU: ${gpu.name}`, `- Browser: ${navigator.userAgent}`,
-        `- SIMD: ${st.features.simd.on ? 'on' : 'off'}`, ...problemsOf(results), '',
+        '## SpiralTorch in a browser', '', verdict, '', `- Cases run: ${results.length} of ${caseCount}`, `- Version: ${version}`,
+        `- GPU: ${gpu.name}`, `- Browser: ${navigator.userAgent}`, `- SIMD: ${st.features.simd.on ? 'on' : 'off'}`, ...problemsOf(results), '',
         line([...HEADINGS, 'GPU kernels']), '|---|--:|--:|--:|---|',
         ...results.map((result) => line([...cellsOf(result), result.kernels?.join(', ') || '–'])),
     ].join('\n');
