@@ -141,6 +141,16 @@ async function tuneCall(tab, patch) {
     })`);
 }
 
+/** Starts the grid, with a module that runs first in its worker. */
+const startGrid = (tab, patch) => tab.evaluate(`{
+    const patch = ${urlOf(JSON.stringify(patch))};
+    globalThis.Worker = class extends Worker {
+        constructor(url, given) { super(${urlOf('`import "${patch}"; import "${url}";`')}, given); }
+    };
+    ${at('grid')}.open = true;
+    ${at('start')}.click();
+}`);
+
 test('the file has the best plan that was measured, and the browser keeps it', options, () => withTabs(async ({ origin, open }) => {
     const tab = await open('/site/tuner/');
     await tuneCall(tab, fixTimes(origin));
@@ -150,14 +160,7 @@ test('the file has the best plan that was measured, and the browser keeps it', o
     await says(tab, 'outcome', /plan 2 won, and was 3.82 times/);
     const names = await tab.evaluate('names');
 
-    await tab.evaluate(`{
-        const patch = ${urlOf(JSON.stringify(fixTimes(origin, names)))};
-        globalThis.Worker = class extends Worker {
-            constructor(url, given) { super(${urlOf('`import "${patch}"; import "${url}";`')}, given); }
-        };
-        ${at('grid')}.open = true;
-        ${at('start')}.click();
-    }`);
+    await startGrid(tab, fixTimes(origin, names));
     await says(tab, 'plot', /midk 1 of 1 x 16: [^,]*, 130.00 times/);
 
     // Pause, while a grid point waits for the GPU.
@@ -203,3 +206,45 @@ test('CPU entries get no advice to install them, and can be saved when the stora
     assert.doesNotMatch(shown, /--install|keeps them/);
     assert.equal((await save(tab))[0].backend, 'cpu');
 }, { seconds: 300 }));
+
+test('Pause does not wait for the end of a grid point', options, () => withTabs(async ({ origin, open }) => {
+    const tab = await open('/site/tuner/', `new BroadcastChannel('measured').onmessage = () => { globalThis.measurements = (globalThis.measurements ?? 0) + 1; }`);
+    await startGrid(tab, `import { Race } from '${origin}/site/spiraltorch/race.js';
+        const channel = new BroadcastChannel('measured');
+        Race.prototype.measure = () => new Promise((resolve) => setTimeout(resolve, 50)).then(() => channel.postMessage(''));
+        Race.prototype.run = async function () { for (;;) await this.measure(0, 1); };`);
+    await tab.until('measurements > 0');
+    await click(tab, 'start');
+    await says(tab, 'start', /^Resume/);
+    const pausedAt = await tab.evaluate('measurements');
+    const later = await tab.evaluate('new Promise((resolve) => setTimeout(() => resolve(measurements), 1000))');
+    assert.ok(later <= pausedAt + 1, 'only the last measurement may be reported late');
+    await click(tab, 'start');
+    await tab.until(`measurements > ${later + 1}`);
+}, { webgpu: true, seconds: 120 }));
+
+test('Clear also ends the grid of another tab, even one that gets no event', options, () => withTabs(async ({ open }) => {
+    const NO_WEBGPU = 'delete Navigator.prototype.gpu;', other = await open('/site/tuner/', `${NO_WEBGPU} confirm = () => true`);
+    for (const hearsStorage of [true, false]) {
+        const tab = await open('/site/tuner/', `${NO_WEBGPU} addEventListener('storage', (event) => ${hearsStorage} || event.stopImmediatePropagation())`);
+        await says(tab, 'note', /no GPU/);
+        await click(tab, 'start');
+        await says(tab, 'entries', /^Entries/);
+        await click(tab, 'start');
+        await says(tab, 'start', /^Resume/);
+        await says(other, 'entries', /^Entries/);
+        await click(other, 'clear');
+        await tab.until(`JSON.parse(localStorage.getItem('spiraltorch-tuner')).results.length === 0`);
+        if (!hearsStorage) await click(tab, 'start');
+        await says(tab, 'start', /^Start/);
+        await says(tab, 'entries', /^The table is empty/);
+    }
+}, { seconds: 180 }));
+
+test('the size limit is given in MiB', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/tuner/');
+    await tab.evaluate(`${at('rows')}.value = 1000; ${at('tune')}.click()`);
+    await says(tab, 'outcome', /256|268435456/);
+    assert.match(await tab.evaluate(`${at('outcome')}.textContent`), /array of 580 MiB, but the tuner takes at most 256 MiB. Choose fewer/);
+    assert.ok(await tab.evaluate(`Object.assign(${at('cols')}, { value: 3e9 }).validity.rangeOverflow`));
+}, { webgpu: true, seconds: 120 }));

@@ -21,7 +21,16 @@ function showPlans({ plans, winner }, baseline) {
 function verdictOf({ plans, candidates, winner, speedup }, baseline) {
     const tried = `Tried ${plans.length} of ${candidates} plans`;
     if (winner > 0) return `${tried}: plan ${winner + 1} won, and was ${speedup.toFixed(2)} times as fast as ${baseline} in interleaved runs.`;
-    return `${tried}: ${plans.length > 1 ? 'none was clearly faster' : 'no other finished in time'}, so ${baseline} stays.`;
+    if (plans.length > 1) return `${tried}: none was clearly faster, so ${baseline} stays.`;
+    return `${tried}: only ${baseline} was measured, so there is nothing to compare it with.`;
+}
+
+/** Rewords the size limit of gpu.tune, whose message names arguments and counts bytes. */
+function messageOf(/** @type {Error} */ { message }) {
+    const [, bytes, limit] = /(\d+) bytes of \w+; tune takes 1 to (\d+)/.exec(message) ?? [];
+    if (!bytes) return message;
+    const mebibytes = (count) => `${Math.ceil(count / 2 ** 20).toLocaleString('en')} MiB`;
+    return `This call needs an array of ${mebibytes(bytes)}, but the tuner takes at most ${mebibytes(limit)}. Choose fewer rows or columns.`;
 }
 
 /** Tunes the form's call, starting from the plan that the results so far select. */
@@ -68,7 +77,7 @@ export function offerCall(results, { onRunning, onWinner }) {
         setRunning(true);
         onRunning(true);
         element('plans').replaceChildren();
-        say(await tune(results, onWinner).catch((error) => error.message));
+        say(await tune(results, onWinner).catch(messageOf));
         setRunning(false);
         onRunning(false);
     };

@@ -6,10 +6,11 @@ import { plotResults, written } from './plot.js';
 import { KINDS, Results } from './results.js';
 
 const element = (id) => document.getElementById(id), results = new Results(), isOnGpu = ({ backend }) => backend !== 'cpu';
-/** What is being measured: 'nothing', 'call', 'grid', or 'pausing' until the grid's last point has ended. */
+/** What is being measured: 'nothing', 'call', 'grid', or 'pausing' until the grid's current measurement has ended. */
 let activity = 'nothing', hasGpu = true;
 /** The grid's run on this visit: its worker, its measured points, and its milliseconds before the latest start, which was at `since`. */
 let grid;
+let knownClearings = results.clearings;
 
 /** Only one measurement runs at a time, because two would disturb each other. */
 function setActivity(next) {
@@ -71,10 +72,22 @@ function endGrid(outcome) {
     grid?.worker.terminate();
     grid = undefined;
     element('left').value = outcome;
-    setActivity('nothing');
+    setActivity(activity === 'call' ? 'call' : 'nothing');
+}
+
+/** After Clear in any tab, ends the grid's run, which would store all of its points again. Returns whether there was such a Clear. */
+function followClearing() {
+    const { clearings } = results;
+    if (clearings === knownClearings) return false;
+    knownClearings = clearings;
+    for (const id of ['plans', 'outcome', 'wrong']) element(id).replaceChildren();
+    element('progress').value = 0;
+    endGrid('');
+    return true;
 }
 
 function hear({ data: { error, isPaused, found, progress, table } }) {
+    if (followClearing()) return;
     if (error) {
         element('note').textContent = error;
         return endGrid('');
@@ -120,13 +133,11 @@ element('save').onclick = () => {
 element('clear').onclick = () => {
     if (!confirm('Delete all results that the tuner has kept in this browser?')) return;
     results.clear();
-    for (const id of ['plans', 'outcome', 'wrong']) element(id).replaceChildren();
-    element('progress').value = 0;
-    endGrid('');
+    followClearing();
 };
 
 element('device').onchange = showResults;
-for (const event of ['storage', 'pageshow']) addEventListener(event, showResults);
+for (const event of ['storage', 'pageshow']) addEventListener(event, () => followClearing() || showResults());
 offerCall(results, { onRunning: (isRunning) => setActivity(isRunning ? 'call' : 'nothing'), onWinner: showResults });
 
 const lastOfGrid = results.all().findLast(({ isOnGrid }) => isOnGrid);

@@ -3,6 +3,7 @@
 //
 // A result is { cols, k, ns, gain, entry, isOnGrid }. Its table entry names the device, kind, dtype and rows, and covers a range around the
 // measured cols and k. gain is ln(the default plan's time / ns). `fillers` are the entries that the grid interpolates between its FFTs.
+// `clearings` counts how often the results were cleared, so that other tabs notice.
 
 const STORAGE_KEY = 'spiraltorch-tuner';
 const DAMAGED = 'This browser holds results that cannot be read. They are left out of the table, and the next new result deletes them.';
@@ -32,9 +33,10 @@ function readStorage() {
     try {
         const stored = JSON.parse(localStorage.getItem(STORAGE_KEY)) ?? { results: [], fillers: [] };
         const results = stored.results.filter(isResult), fillers = stored.fillers.filter(isEntry);
-        return { results, fillers, isDamaged: results.length < stored.results.length || fillers.length < stored.fillers.length };
+        const isDamaged = results.length < stored.results.length || fillers.length < stored.fillers.length;
+        return { results, fillers, clearings: Number(stored.clearings) || 0, isDamaged };
     } catch (error) {
-        return { results: [], fillers: [], isDamaged: error.name !== 'SecurityError' }; // #write reports a blocked storage
+        return { results: [], fillers: [], clearings: 0, isDamaged: error.name !== 'SecurityError' }; // #write reports a blocked storage
     }
 }
 
@@ -45,13 +47,13 @@ export class Results {
 
     /** The storage is read for every use, because another tab may have changed it. */
     #read() {
-        const { results, fillers, isDamaged } = this.#unsaved ?? readStorage();
+        const { results, fillers, clearings, isDamaged } = this.#unsaved ?? readStorage();
         if (!this.#unsaved) this.problem = isDamaged ? DAMAGED : '';
-        return { results: new Map(results.map((result) => [keyOf(result), result])), fillers };
+        return { results: new Map(results.map((result) => [keyOf(result), result])), fillers, clearings };
     }
 
-    #write({ results, fillers }) {
-        this.#unsaved = { results: [...results.values()], fillers };
+    #write({ results, fillers, clearings }) {
+        this.#unsaved = { results: [...results.values()], fillers, clearings };
         try {
             localStorage.setItem(STORAGE_KEY, JSON.stringify(this.#unsaved));
             this.#unsaved = undefined;
@@ -65,13 +67,19 @@ export class Results {
         return [...this.#read().results.values()];
     }
 
+    /** @returns {number} */
+    get clearings() {
+        return this.#read().clearings;
+    }
+
     clear() {
-        this.#write({ results: new Map(), fillers: [] });
+        this.#write({ results: new Map(), fillers: [], clearings: this.clearings + 1 });
     }
 
     /** Adds a run of the grid: all `points` that Tuner has measured so far, and the `entries` of its table. */
     addGrid(points, entries) {
-        const { results, fillers } = this.#read(), unused = new Set(entries), groups = groupBy(entries, ({ kind, rows }) => `${kind} ${rows}`);
+        const { results, fillers, clearings } = this.#read(), unused = new Set(entries);
+        const groups = groupBy(entries, ({ kind, rows }) => `${kind} ${rows}`);
         for (const { kind, rows, cols, k, ns, gain } of points) {
             const entry = groups.get(`${KINDS[kind]} ${rows}`)?.findLast((each) => covers(each, { cols, k }));
             if (!entry) continue; // a table that is too large leaves out the smallest gains
@@ -81,7 +89,7 @@ export class Results {
             const isEarlierBetter = earlier?.ns < ns && earlier.entry.kernel_hash === entry.kernel_hash;
             results.set(keyOf(result), { ...(isEarlierBetter ? earlier : result), isOnGrid: true });
         }
-        this.#write({ results, fillers: unused.size > 0 ? [...unused] : fillers });
+        this.#write({ results, fillers: unused.size > 0 ? [...unused] : fillers, clearings });
     }
 
     /**
