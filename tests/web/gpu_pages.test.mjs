@@ -27,11 +27,11 @@ function pitchAt(pixels, x) {
     return (brightness.indexOf(Math.max(...brightness)) * 4000) / HEIGHT;
 }
 
-/** One second of sines, as a WAV file with 16-bit samples. Only the last of its channels has sound. */
-function toneFile(tones, channels = 1) {
-    const RATE = 44100, words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
+/** One second of sines, as a WAV file with 16-bit samples. `gains` has a factor for each channel. */
+function toneFile(tones, gains = [1]) {
+    const RATE = 44100, channels = gains.length, words = (...numbers) => Buffer.from(Uint32Array.from(numbers).buffer);
     const sampleAt = (i) => tones.reduce((sum, hertz) => sum + 5000 * Math.sin((2 * Math.PI * hertz * i) / RATE), 0);
-    const samples = Buffer.from(Int16Array.from({ length: channels * RATE }, (_, i) => ((i + 1) % channels ? 0 : sampleAt(Math.floor(i / channels)))).buffer);
+    const samples = Buffer.from(Int16Array.from({ length: channels * RATE }, (_, i) => gains[i % channels] * sampleAt(Math.floor(i / channels))).buffer);
     return Buffer.concat([Buffer.from('RIFF'), words(36 + samples.length), Buffer.from('WAVEfmt '),
         words(16, 1 | channels << 16, RATE, 2 * channels * RATE, 2 * channels | 16 << 16), Buffer.from('data'), words(samples.length), samples]);
 }
@@ -91,7 +91,7 @@ test('the canvas does not fold high tones down, and a long file name fits a phon
 test('the canvas shows every channel of a sound, at its place on the frequency scale', options, () => withTabs(async ({ open }) => {
     const tab = await open('/site/canvas/', NO_WEBGPU);
     await says(tab, 'caption', /computed/);
-    await choose(tab, 'three.wav', toneFile([3000], 3));
+    await choose(tab, 'three.wav', toneFile([3000], [0, 0, 1]));
     await says(tab, 'caption', /seconds of three.wav/);
     assert.ok(Math.abs(pitchAt(await pixelsOf(tab), WIDTH / 2) - 3000) < 16);
     const hertzAtLabel = await tab.evaluate(`{
@@ -100,6 +100,16 @@ test('the canvas shows every channel of a sound, at its place on the frequency s
         (4000 * (image.bottom - (label.top + label.bottom) / 2)) / image.height;
     }`);
     assert.ok(Math.abs(hertzAtLabel - 3000) < 32, `${hertzAtLabel}`);
+}));
+
+test('the canvas shows stereo of opposite phase at its true frequency', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/canvas/', NO_WEBGPU);
+    await says(tab, 'caption', /computed/);
+    await choose(tab, 'opposite.wav', toneFile([1000], [1, -1]));
+    await says(tab, 'caption', /seconds of opposite.wav/);
+    const pixels = await pixelsOf(tab), column = columnOf(pixels, WIDTH / 2), pitch = pitchAt(pixels, WIDTH / 2);
+    assert.ok(Math.abs(pitch - 1000) < 16, `${pitch} Hz`);
+    assert.equal(column[HEIGHT / 2], Math.min(...column), '2 kHz is silent');
 }));
 
 test('the canvas draws on the CPU while the GPU still compiles', options, () => withTabs(async ({ open }) => {
@@ -122,8 +132,8 @@ test('after Back, the canvas shows the text that is in its field', options, () =
 }, { seconds: 120 }));
 
 test('a character of several code points is one note', () => {
-    const characters = ['e\u0301', '\u{1f469}\u200d\u{1f52c}', '\u{1f1ef}\u{1f1f5}'], { labels, samples } = signalOfText(characters.join(''));
-    assert.deepEqual([labels, samples.length], [characters, signalOfText('abc').samples.length]);
+    const characters = ['e\u0301', '\u{1f469}\u200d\u{1f52c}', '\u{1f1ef}\u{1f1f5}'], { labels, channels: [samples] } = signalOfText(characters.join(''));
+    assert.deepEqual([labels, samples.length], [characters, signalOfText('abc').channels[0].length]);
 });
 
 test('the tuner saves a winner while it runs, and names it when the time is up', options, () => withTabs(async ({ open }) => {
@@ -157,6 +167,7 @@ test('the tuner does not advise installing a table in which no plan has won', op
     // The budget ends before a second plan can be tried.
     await tab.evaluate(`${at('cols')}.value = 40; ${at('k')}.value = 2; ${at('tune')}.click(); performance.now = ((now) => () => (now += 1e6))(0)`);
     await says(tab, 'outcome', /^Tried 1 of/);
+    assert.match(await tab.evaluate(`${at('outcome')}.textContent`), /only the default was measured.*Allow more seconds/);
     assert.doesNotMatch(await tab.evaluate('document.body.innerText'), /--install/);
 }, { webgpu: true }));
 

@@ -38,8 +38,12 @@ async function openGpuPath() {
 }
 
 async function drawWith(path) {
-    const { samples, labels, name } = signal, relations = [];
-    for (let depth = 0; depth < DEPTHS; depth++) relations.push(levelsOf(await path.transform(framesOf(samples, LENGTH >> depth))));
+    const { channels, labels, name } = signal, relations = [];
+    for (let depth = 0; depth < DEPTHS; depth++) {
+        const spectra = [];
+        for (const samples of channels) spectra.push(await path.transform(framesOf(samples, LENGTH >> depth)));
+        relations.push(levelsOf(spectra));
+    }
     const fractal = new FractalCanvas(DEPTHS, FRAMES, BINS, { palette: element('palette').value });
     fractal.range(FLOOR_DB, 0);
     relations.forEach((relation, depth) => fractal.push(relation, { depth }));

@@ -25,20 +25,18 @@ export function signalOfText(text) {
             }
         }
     });
-    return { samples, labels, name: 'your text, played as one note with overtones per character' };
+    return { channels: [samples], labels, name: 'your text, played as one note with overtones per character' };
 }
 
-/** The start of a sound file, mixed down to one channel and scaled to a peak of 1. */
+/** The start of a sound file, scaled to a peak of 1. Its channels stay apart, because those of opposite phase would cancel in a mix. */
 export async function signalOfFile(file) {
     const context = new OfflineAudioContext(1, 1, RATE), buffer = await context.decodeAudioData(await file.arrayBuffer());
-    const samples = new Float32Array(Math.min(buffer.length, MAX_SECONDS * RATE)), seconds = samples.length / RATE;
-    // Web Audio's own downmix drops channels, unless there are two or four.
-    for (let channel = 0; channel < buffer.numberOfChannels; channel++) {
-        buffer.getChannelData(channel).subarray(0, samples.length).forEach((sample, i) => (samples[i] += sample));
-    }
-    const peak = samples.reduce((largest, sample) => Math.max(largest, Math.abs(sample)), 0) || 1;
+    const length = Math.min(buffer.length, MAX_SECONDS * RATE), seconds = length / RATE;
+    const channels = Array.from({ length: buffer.numberOfChannels }, (_, channel) => buffer.getChannelData(channel).subarray(0, length));
+    const peak = Math.max(...channels.map((samples) => samples.reduce((largest, sample) => Math.max(largest, Math.abs(sample)), 0))) || 1;
     const labels = [0.1, 0.3, 0.5, 0.7, 0.9].map((share) => `${(share * seconds).toFixed(2)} s`);
-    return { samples: samples.map((sample) => sample / peak), labels, name: `the first ${seconds.toFixed(1)} seconds of ${file.name}` };
+    const name = `the first ${seconds.toFixed(1)} seconds of ${file.name}`;
+    return { channels: channels.map((samples) => samples.map((sample) => sample / peak)), labels, name };
 }
 
 /** Evenly spaced complex frames: `width` samples under a Hann window, padded with zeros. A sine's peak in the spectrum is its amplitude. */
@@ -52,8 +50,12 @@ export function framesOf(samples, width) {
     return frames;
 }
 
-/** The levels of the frames' spectra, with a column for each frame and the highest frequency in the first row. */
-export const levelsOf = (spectra) => new Float32Array(BINS * FRAMES).map((_, pixel) => {
+/**
+ * The levels of the frames' spectra, with a column for each frame and the highest frequency in the first row. A pixel shows its loudest channel.
+ * @param {Float32Array[]} channels the spectra of each channel
+ */
+export const levelsOf = (channels) => new Float32Array(BINS * FRAMES).map((_, pixel) => {
     const bin = BINS - 1 - Math.floor(pixel / FRAMES), at = 2 * ((pixel % FRAMES) * LENGTH + bin);
-    return Math.max(10 * Math.log10(spectra[at] ** 2 + spectra[at + 1] ** 2), FLOOR_DB);
+    const power = channels.reduce((loudest, spectra) => Math.max(loudest, spectra[at] ** 2 + spectra[at + 1] ** 2), 0);
+    return Math.max(10 * Math.log10(power), FLOOR_DB);
 });
