@@ -167,12 +167,19 @@ async function openTab(send, url, deadline, source = '') {
         async clickAt({ x, y }, clickCount = 1) {
             for (const type of ['mousePressed', 'mouseReleased']) await send('Input.dispatchMouseEvent', { type, x, y, button: 'left', clickCount }, sessionId);
         },
+        /** Focuses the element that an expression gives, and presses Enter on the keyboard. */
+        async pressEnter(element) {
+            await tab.evaluate(`${element}.focus()`);
+            for (const type of ['keyDown', 'keyUp']) {
+                await send('Input.dispatchKeyEvent', { type, key: 'Enter', text: '\r', windowsVirtualKeyCode: 13 }, sessionId);
+            }
+        },
         async reload() {
             await tab.evaluate('globalThis.isStale = true; location.reload()');
             await tab.until(`!globalThis.isStale && document.readyState === 'complete'`);
         },
-        async screenshot(width = 960) {
-            await send('Emulation.setDeviceMetricsOverride', { width, height: 900, deviceScaleFactor: 1, mobile: false }, sessionId);
+        async screenshot(width = 960, height = 900) {
+            await send('Emulation.setDeviceMetricsOverride', { width, height, deviceScaleFactor: 1, mobile: false }, sessionId);
             return Buffer.from((await send('Page.captureScreenshot', {}, sessionId)).data, 'base64');
         },
         close: () => send('Target.closeTarget', { targetId }),
@@ -183,8 +190,8 @@ async function openTab(send, url, deadline, source = '') {
 
 /**
  * Runs `use` with a headless Chromium, as { origin, open(path, script), cpuSeconds() }. open runs the script before the page's own, and
- * resolves to a tab, with evaluate, until, clickAt, reload, screenshot and close. webgpu: composites on SwiftShader, which a WebGPU canvas
- * needs. project: the folder of /project/.
+ * resolves to a tab, with evaluate, until, clickAt, pressEnter, reload, screenshot and close. webgpu: composites on SwiftShader, which a
+ * WebGPU canvas needs. project: the folder of /project/.
  */
 export async function withTabs(use, { seconds = 900, webgpu = false, project } = {}) {
     const profile = mkdtempSync(path.join(tmpdir(), 'spiraltorch-profile-')), server = serverOf(project, () => '', () => {});

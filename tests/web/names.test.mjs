@@ -38,9 +38,6 @@ test('the page searches, adds and removes, and keeps that across a reload', opti
     assert.match(await tab.evaluate(`document.querySelector('#found span').textContent`), /^bengal tiger$/i); // the opening query
     assert.deepEqual((await search(tab, 'Poodle'))[0], ['poodle', '1.00']); // so both languages compute the same vector
     assert.equal((await search(tab, 'hipopotamus'))[0][0], 'hippopotamus');
-    await tab.evaluate(`document.getElementById('query').form?.requestSubmit()`); // what Enter does: it must not add the typo
-    await idle(tab);
-    assert.equal((await search(tab, 'hipopotamus'))[0][0], 'hippopotamus');
     await search(tab, 'größer quokka');
     await click(tab, '#add');
     await status(tab, '1,181 names, saved in this browser.');
@@ -63,6 +60,17 @@ test('the page searches, adds and removes, and keeps that across a reload', opti
     await discard(tab, true);
     await status(tab, '1,180 names, as Python saved them.');
     assert.equal((await search(tab, 'poodle'))[0][0], 'poodle');
+}, { seconds: 120 }));
+
+test('Enter adds a name, in its field or on the button, and the field has the focus afterward', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/names/');
+    await status(tab, '1,180 names');
+    for (const [id, name, count] of [['query', 'snark', '1,181'], ['add', 'boojum', '1,182']]) {
+        await search(tab, name);
+        await tab.pressEnter(`document.getElementById('${id}')`);
+        await status(tab, `${count} names, saved`);
+        assert.equal(await tab.evaluate('document.activeElement.id'), 'query');
+    }
 }, { seconds: 120 }));
 
 test('a double click removes one name, and discarding asks first', options, () => withTabs(async ({ open }) => {

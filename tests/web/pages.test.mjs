@@ -38,12 +38,25 @@ test('the mammals show the path from an animal to the root', options, () => with
     assert.ok(await tab.evaluate(`Object.keys(labels).length > 20`), 'its descendants are spread out');
 }, { seconds: 300 }));
 
-test('a part of a name finds a mammal with a word that begins so', options, () => withTabs(async ({ open }) => {
+test('Find prefers a whole word, then the start of one, and works again on Enter', options, () => withTabs(async ({ open }) => {
     const tab = await open('/site/mammals/', 'requestAnimationFrame = () => {}');
     await tab.until(`!${at('find')}.disabled`);
     const find = (text) => tab.evaluate(`Object.assign(${at('find')}, { value: '${text}' }).dispatchEvent(new Event('change')); ${at('chosen')}.value`);
     assert.match(await find('tigr'), /^tigress,/); // and not "plantigrade mammal"
     assert.match(await find('potamus'), /^hippopotamus,/);
+    assert.match(await find('MAN'), /^\w+ man,/); // and not "Manchester terrier"
+    assert.match(await find('cro Magnon'), /^Cro-magnon,/);
+    await tab.evaluate(`${at('disk')}.dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowUp' }))`);
+    assert.doesNotMatch(await tab.evaluate(`${at('chosen')}.value`), /^Cro-magnon,/);
+    await tab.pressEnter(at('find'));
+    assert.match(await tab.evaluate(`${at('chosen')}.value`), /^Cro-magnon,/);
+}, { seconds: 120 }));
+
+test('a laptop shows the epoch and the whole disk without scrolling', options, () => withTabs(async ({ open }) => {
+    const tab = await open('/site/mammals/');
+    await tab.until(`${at('epoch')}.textContent`);
+    await tab.screenshot(1280, 800);
+    for (const id of ['epoch', 'disk']) assert.ok(await tab.evaluate(`${at(id)}.getBoundingClientRect().bottom <= innerHeight`), id);
 }, { seconds: 120 }));
 
 test('the image search shows the chosen image beside its neighbors', options, (t) => withTabs(async ({ open }) => {
@@ -53,6 +66,10 @@ test('the image search shows the chosen image beside its neighbors', options, (t
     const [clicked, shown] = await tab.evaluate(`${at('all')}.children[1999].click();
         [${at('all')}.children[1999], document.querySelector('header #chosen button')].map(({ style }) => style.backgroundPosition)`);
     assert.equal(shown, clicked);
+
+    const neighbor = await tab.evaluate(`${at('found')}.firstChild.style.backgroundPosition`);
+    await tab.pressEnter(`${at('found')}.firstChild`);
+    assert.equal(await tab.evaluate(`document.querySelector('#chosen :focus')?.style.backgroundPosition`), neighbor);
 }, { seconds: 120 }));
 
 test('no control works before its handler is attached', options, () => withTabs(async ({ open }) => {

@@ -133,13 +133,22 @@ canvas.onkeydown = (event) => {
     event.preventDefault();
     choose(ways[event.key]);
 };
-element('animals').append(...[...names].sort().map((name) => new Option(name)));
-element('find').onchange = ({ target: { value } }) => {
-    const wanted = value.trim().toLowerCase(), first = (fits) => disk.order.find((node) => fits(names[node].toLowerCase()));
-    const found = first((name) => name === wanted) ?? first((name) => ` ${name}`.includes(` ${wanted}`)) ?? first((name) => name.includes(wanted));
+element('animals').append(...names.toSorted((a, b) => a.localeCompare(b, 'en')).map((name) => new Option(name)));
+
+/** Lowercase words between single spaces, with one more space at each end. */
+const wordsOf = (/** @type {string} */ text) => ` ${text.toLowerCase().replaceAll(/[\s-]+/g, ' ').trim()} `;
+
+/** Chooses the mammal with the typed name, or else with that whole word, the start of a word, or any part of one. */
+function find() {
+    const { value } = element('find'), wanted = wordsOf(value), first = (fits) => disk.order.find((node) => fits(wordsOf(names[node])));
+    let found = value.trim() ? first((name) => name === wanted) : root;
+    for (const part of [wanted, wanted.trimEnd(), wanted.trim()]) found ??= first((name) => name.includes(part));
     if (found === undefined) element('chosen').value = `No mammal here is called "${value}".`;
     choose(found);
-};
+}
+
+element('find').onchange = find;
+element('find').onkeydown = ({ key }) => void (key === 'Enter' && find()); // an unchanged text fires no change event
 slider.oninput = () => {
     shown = Math.max(Math.min(slider.valueAsNumber, trained), Math.min(trained, 1));
     wake();

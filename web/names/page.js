@@ -99,8 +99,10 @@ function search() {
 }
 
 element('query').oninput = search;
-element('add').onclick = () => {
+element('form').onsubmit = (event) => {
     const name = typedName();
+    event.preventDefault();
+    element('query').focus(); // the button is about to be disabled, and would lose the focus
     act(async () => {
         await change((changed) => changed.add(embed(name), { ids: name, replace: true }));
         search();
