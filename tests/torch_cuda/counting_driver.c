@@ -136,21 +136,28 @@ struct program {
     void *payload;
 };
 
-static _Atomic int compilations, compile_ms;
+static _Atomic int compilations, compile_ms, exit_ms, is_destroyed;
 static _Atomic pid_t compiling_process;
 
 /* Sets how long the compilations take that begin from now on. */
 void counting_set_compile_ms(int milliseconds);
 void counting_set_compile_ms(int milliseconds) { compile_ms = milliseconds; }
 
-/* NVRTC 12 and 13 crash if their static destructors run while a thread compiles. */
+/* Sets how long the process lives on after the compiler's destructors. */
+void counting_set_exit_ms(int milliseconds);
+void counting_set_exit_ms(int milliseconds) { exit_ms = milliseconds; }
+
+/* NVRTC 12 and 13 crash if a thread compiles during or after their static destructors. */
 static void destroy_compiler(void) {
     if (compilations > 0 && compiling_process == getpid()) abort();
+    is_destroyed = 1;
+    for (int left = exit_ms; left > 0; left--) usleep(1000);
 }
 
 int nvrtcCompileProgram(struct program *program) {
     enum { CANCELLED = 16 };
     ADD("nvrtcCompileProgram", 1);
+    if (is_destroyed) abort();
     if (atomic_exchange(&compiling_process, getpid()) == 0) atexit(destroy_compiler);
     ADD("overlapping_compilations", compilations++ > 0);
     int left = compile_ms;

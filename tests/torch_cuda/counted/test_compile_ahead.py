@@ -118,3 +118,11 @@ take_counts()
 wait_until(lambda: take_counts()["nvrtcCompileProgram"] > 0)
 {ending}
 """)
+
+
+def test_a_process_ends_before_the_first_kernel_is_compiled_ahead(run):
+    run("""
+driver.counting_set_exit_ms(5000)
+stall_twice()
+ctypes.CDLL(None).exit(0)
+""")

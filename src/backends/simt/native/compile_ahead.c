@@ -76,7 +76,9 @@ void st_simt_compile_ahead(void *argument, const st_gpu_family *family) {
     ahead->has_stalled = true;
     if (ahead->count > 0 && !ahead->is_running && !is_stopped(ahead, nullptr)) {
         if (ahead->has_thread) host->join_thread(host->user, ahead->thread); /* which has nothing left to do but return */
-        ahead->has_thread = ahead->is_running = host->start_thread(host->user, &ahead->thread, compile_families, device) == 0;
+        /* The process may exit before the thread has come to its first kernel. */
+        ahead->has_thread = atexit(stop_compiling) == 0 && host->start_thread(host->user, &ahead->thread, compile_families, device) == 0;
+        ahead->is_running = ahead->has_thread;
     }
     pthread_mutex_unlock(&ahead->lock);
 }
