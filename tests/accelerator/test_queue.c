@@ -103,6 +103,7 @@ static void test_an_idle_buffer_serves_half_its_size(void **state) {
     OK(st_accel_trim(gpu));
     OK(st_accel_take(gpu, ST_F32, 4096, 0, &idle));
     st_accel_give(gpu, idle);
+    gpu->sizes_vary = true;
     static const int64_t counts[] = {2048, 1792};
     for (int i = 0; i < 2; i++) {
         OK(st_accel_take(gpu, ST_F32, counts[i], 0, &taken));
@@ -110,6 +111,8 @@ static void test_an_idle_buffer_serves_half_its_size(void **state) {
         assert_int_equal(counts_now().used_bytes, counts[i] * 4);
         st_accel_give(gpu, taken);
     }
+    OK(st_accel_trim(gpu));
+    assert_false(gpu->sizes_vary);
 }
 
 /* Returns NULL if all results were right. */

@@ -103,6 +103,17 @@ def batches_of_varying_length_reuse_buffers() -> None:
     assert page_faults() - faults <= 100 * 8
 
 
+def lasting_tensors_hold_no_surplus() -> None:
+    model = st.nn.Sequential(*[st.nn.Linear(1024, 1024) for _ in range(24)]).to("cuda")
+    optimizer = st.optim.AdamW(model.parameters())
+    model(st.zeros(2048, 1024, device="cuda")).square().mean().backward()
+    optimizer.step()
+    model.to(st.bfloat16)
+    st.accelerator.empty_cache()
+    counts = st.accelerator.counts()
+    assert counts.reserved_bytes - counts.used_bytes < MIB
+
+
 def tensors_take_no_host_memory() -> None:
     host = st.zeros(1024, 768) + 1
     x = host.t().to("cuda") + 1
@@ -137,6 +148,7 @@ def a_large_product_fills_the_gpu() -> None:
         gpt2_leaves_the_host_alone,
         logits_of_over_2_to_the_31_elements_stay_on_the_gpu,
         batches_of_varying_length_reuse_buffers,
+        lasting_tensors_hold_no_surplus,
         tensors_take_no_host_memory,
         downloaded_tensors_count_against_the_cache,
         a_large_product_fills_the_gpu,

@@ -2,9 +2,11 @@
 /*
  * accel_buffers.c - the pool of an accelerator's buffers, and copies to and from the host.
  *
- * There are four size classes per power of two, each with a free list. An array may take an idle buffer of up to twice its class, and the
- * limit on idle memory follows the peak of used memory. So a training loop allocates nothing after its first steps, even if its batches
- * differ in length. The backends' own pool has a fixed limit, and every free on CUDA waits.
+ * There are four size classes per power of two, each with a free list, and the limit on idle memory follows the peak of used memory. So a
+ * training loop allocates nothing after its first steps. The backends' own pool has a fixed limit, and every free on CUDA waits.
+ *
+ * Batches of varying length overflow that limit. From then on, an array may take an idle buffer of up to twice its class. Before, it may
+ * not, because parameters and optimizer state would hold the surplus for good.
  */
 #include <string.h>
 
@@ -64,7 +66,9 @@ static st_status reclaim(st_accelerator *device) {
 
 static st_status allocate(st_accelerator *device, uint64_t bytes, int32_t size_class, st_accel_buffer **out) {
     st_accel_counts *counts = &device->counts;
-    st_status status = counts->reserved_bytes > 2 * counts->peak_bytes + SPARE_BYTES ? trim(device) : ST_OK;
+    const bool overflows = counts->reserved_bytes > 2 * counts->peak_bytes + SPARE_BYTES;
+    device->sizes_vary |= overflows;
+    st_status status = overflows ? trim(device) : ST_OK;
     if (status != ST_OK) return status;
     st_accel_buffer *buffer = st_allocate(&device->host, sizeof *buffer);
     if (buffer == NULL) return st_fail(ST_E_MEMORY, "no memory to keep track of a buffer");
@@ -132,7 +136,8 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
     }
     if (bytes > max_bytes) bytes = max_bytes;
     /* A recording keeps its buffers, and reuses each only within its class. */
-    *buffer = take_idle(device, size_class, size_class + (recording != NULL ? 0 : CLASSES_PER_DOUBLING), for_upload);
+    const bool takes_larger = device->sizes_vary && recording == NULL;
+    *buffer = take_idle(device, size_class, size_class + (takes_larger ? CLASSES_PER_DOUBLING : 0), for_upload);
     if (*buffer == NULL) {
         const st_status status = allocate(device, bytes, size_class, buffer);
         if (*buffer == NULL) return status;
@@ -183,7 +188,9 @@ void st_accel_give(st_accelerator *device, st_accel_buffer *buffer) {
 
 st_status st_accel_trim(st_accelerator *device) {
     const st_status status = st_accel_lock(device);
-    return status != ST_OK ? status : st_accel_unlock(device, trim(device));
+    if (status != ST_OK) return status;
+    device->sizes_vary = false;
+    return st_accel_unlock(device, trim(device));
 }
 
 /* ---- copies ---- */

@@ -85,6 +85,7 @@ struct st_accelerator {
     char broken[ST_MESSAGE_BYTES]; /* why queued work was lost; empty if none was */
     st_accel_counts counts;
     st_accel_buffer *idle[ST_SIZE_CLASSES];
+    bool sizes_vary;            /* the idle buffers have outgrown their limit since the caller last freed them */
     st_accel_buffer *allocated; /* the newest */
     st_fault_tracker tracker;
 
