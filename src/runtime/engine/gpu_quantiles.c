@@ -140,7 +140,10 @@ st_status st_gpu_plan_quantiles(st_context *context, bool may_sort, st_gpu_quant
     if (!may_sort) request->count = st_min_i64(request->count, omits_nan ? ST_GPU_MAX_ROW_QUANTILES : ST_GPU_MAX_WINDOWS);
     const span all = omits_nan ? find_moving_windows(quantiles) : find_fixed_windows(quantiles);
     if (request->rows > UINT32_MAX / 2 || request->value_row_stride > UINT32_MAX || request->value_stride > UINT32_MAX)
-        return st_fail(ST_E_UNSUPPORTED, "rows or a stride of values is too large for 32-bit indices; pass fewer rows at a time");
+        return st_fail(ST_E_UNSUPPORTED,
+                       "a GPU takes the quantiles of fewer than 2^31 rows, at strides below 2^32, and the other axes make %lld "
+                       "rows; pass parts, or use the CPU",
+                       (long long)request->rows);
     const int has_windows = !all.has_too_many && request->rows * quantiles->width * quantiles->windows.count <= UINT32_MAX;
     double windows_ns = 0, span_ns = 0;
     st_plan spanning;

@@ -256,7 +256,7 @@ def test_wrong_options_are_named(options, error, words):
 
 def test_logits_are_floats():
     for call in (st.sample, st.candidates, lambda logits: st.logprobs(logits, 0)):
-        with pytest.raises(ValueError, match="logits: have dtype int64; give floats"):
+        with pytest.raises(ValueError, match="logits: have dtype int64; convert them to a float"):
             call(np.arange(5))
 
 

@@ -34,7 +34,8 @@ int st_py_check_logits(const st_py_array *logits) {
         return -1;
     }
     if (st_py_is_float(logits->dtype)) return 0;
-    PyErr_Format(PyExc_ValueError, "logits: have dtype %s; give floats, as logits.astype('float32') has", st_py_dtype_name(logits->dtype));
+    PyErr_Format(PyExc_ValueError, "logits: have dtype %s; convert them to a float dtype, such as float32",
+                 st_py_dtype_name(logits->dtype));
     return -1;
 }
 

@@ -22,7 +22,7 @@ static st_status compose(const st_gpu_opened *opened, const st_band_request *req
     const st_status status =
         st_gpu_compose_band(request, two_passes, &opened->limits, &layout, (uint64_t)band->capacity, program);
     if (status != ST_E_CAPACITY) return status;
-    return st_fail(ST_E_UNSUPPORTED, "%s; pass fewer rows at a time", st_last_message());
+    return st_fail(ST_E_UNSUPPORTED, "%s%s", st_last_message(), request->rows > 1 ? "; pass fewer rows at a time" : "");
 }
 
 /* Records the program, and the copy of where rows start, and submits both. */
