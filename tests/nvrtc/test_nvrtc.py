@@ -26,7 +26,7 @@ def test_short_rows(compiler, texts):
 
 def test_the_filter_of_long_16_bit_rows(compiler, texts):
     sources = (path.read_text(encoding="utf-8") for path in texts if path.stem.endswith("filter-16"))
-    kernel = compiler.compile(next(text for text in sources if "UNROLL = 16u" in text and "COMPACT = 4u" in text), "sm_80")
+    kernel = compiler.compile(next(text for text in sources if "UNROLL = 16u" in text and "RESIDENT_THREADS = 1024u" in text), "sm_80")
     assert kernel.registers <= compile_kernels.MOST_REGISTERS and kernel.spilled <= 96, kernel.log
     if compiler.disassembler:
         assert compile_kernels.instructions_of(compiler, kernel, 16) <= 9

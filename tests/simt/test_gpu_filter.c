@@ -113,7 +113,7 @@ static void test_counts_of_default_plans(void **state) {
                  {{1, 1, 131072, 50, ST_TOPK, ST_BF16}, 1, 512, 1.1},
                  {{1, 1, 32768, 2048, ST_TOPK, ST_F32}, 1, 512, 1.2},
                  {neighbors, 1, 512, 1.1},
-                 {{16, 1, 1024, 1, ST_MIDK, ST_F32}, 1, 2048, 1.01}};
+                 {{16, 1, 1024, 5, ST_MIDK, ST_F32}, 1, 2048, 1.01}};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         const totals sum = run_default_plan(&cases[i].shape, ST_DATA_NORMAL);
         assert_int_equal(counts.launches, cases[i].launches);
@@ -125,17 +125,20 @@ static void test_counts_of_default_plans(void **state) {
     }
 }
 
-/* From 1,024 rows on 80 multiprocessors, a short row has at most a warp, and top-k then needs no barrier. */
-static void test_short_rows_get_a_warp(void **state) {
+/* From 1,024 rows on 80 multiprocessors, a short row has at most a warp. Top-k then needs one barrier, to order its winners. */
+static void test_short_rows_get_at_most_a_warp(void **state) {
     (void)state;
-    static const shape shapes[] = {{64, 5, 64, 8, ST_TOPK, ST_F32},
-                                   {64, 5, 256, 8, ST_TOPK, ST_F32},
-                                   {64, 5, 33, 1, ST_MIDK, ST_F32},
-                                   {2, 80, 64, 1, ST_MIDK, ST_F32}};
-    for (size_t i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
-        const totals sum = run_default_plan(&shapes[i], ST_DATA_NORMAL);
-        assert_int_equal(sum.threads, 32 * shapes[i].rows);
-        assert_in_range(sum.barriers, 0, shapes[i].kind == ST_TOPK ? 0 : 7);
+    static const struct {
+        shape shape;
+        uint64_t threads, barriers;
+    } cases[] = {{{64, 5, 64, 8, ST_TOPK, ST_F32}, 8, 1},
+                 {{64, 5, 256, 8, ST_TOPK, ST_F32}, 8, 1},
+                 {{64, 5, 33, 5, ST_MIDK, ST_F32}, 32, 7},
+                 {{2, 80, 64, 5, ST_MIDK, ST_F32}, 32, 7}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const totals sum = run_default_plan(&cases[i].shape, ST_DATA_NORMAL);
+        assert_int_equal(sum.threads, cases[i].threads * (uint64_t)cases[i].shape.rows);
+        assert_in_range(sum.barriers, 0, cases[i].barriers);
     }
 }
 
@@ -166,7 +169,7 @@ static void test_barriers_of_sparse_attention(void **state) {
     assert_in_range(unsorted.barriers, 16, 20);
 }
 
-/* A digit has 5 barriers. The values of the winners are read again. */
+/* A digit has 7 barriers. The values of the winners are read again. */
 static void test_counts_of_held_rows(void **state) {
     (void)state;
     const shape prefill = {8, 1, 4096, 2048, ST_TOPK, ST_F32};
@@ -177,7 +180,7 @@ static void test_counts_of_held_rows(void **state) {
         assert_int_equal(counts.launches, 1);
         assert_string_equal(counts.of[0].name, "st_held_row");
         assert_int_equal(sum.threads, 8 * 128);
-        assert_int_equal(sum.barriers, is_tied ? 19 : 14);
+        assert_int_equal(sum.barriers, is_tied ? 24 : 17);
         assert_true(sum.reads < 1.51);
     }
 }
@@ -272,10 +275,10 @@ static void test_the_self_check_reaches_the_fallback(void **state) {
     static int64_t indices[100];
     assert_int_equal(close_cuda(state) || setenv("ST_SELF_CHECK", "1", 1) || setenv("SPIRALTORCH_HOME", "/dev/null", 1), 0);
     open_cuda(state);
-    for (int64_t k = 1; k <= 100; k *= 100)
+    for (int64_t k = 2; k <= 100; k *= 50)
         for (int32_t two = 0; two < 2; two++) {
             const st_rank_buffers buffers = {.struct_size = sizeof buffers, .input = row, .indices = indices, .values = values};
-            const st_choice choice = {.mk = ST_MK_SHARED, .use_2ce = two, .wg = k == 1 ? 128 : 64}; /* other kernels */
+            const st_choice choice = {.mk = ST_MK_SHARED, .use_2ce = two, .wg = k == 2 ? 128 : 64}; /* other kernels */
             st_rank_request request;
             st_plan plan;
             st_rank_request_init(&request, ST_TOPK, 1, LENGTH, k);
@@ -295,7 +298,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_forms, open_wide_hip, close_wide_hip),
         cmocka_unit_test_setup_teardown(test_input_that_changes, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_counts_of_default_plans, open_cuda, close_cuda),
-        cmocka_unit_test_setup_teardown(test_short_rows_get_a_warp, open_cuda, close_cuda),
+        cmocka_unit_test_setup_teardown(test_short_rows_get_at_most_a_warp, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_only_a_row_built_for_it_misleads_the_sample, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_barriers_of_sparse_attention, open_cuda, close_cuda),
         cmocka_unit_test_setup_teardown(test_counts_of_held_rows, open_cuda, close_cuda),

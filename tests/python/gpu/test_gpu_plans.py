@@ -48,7 +48,7 @@ def runs_filter(call, expected):
     for found, wanted in zip(results[0], expected, strict=True):
         found = found.numpy(force=True) if isinstance(found, st.Tensor) else found
         assert (found.shape, found.tobytes()) == (wanted.shape, wanted.tobytes())
-    return "gpu_filter/" in paths or "held_row" in paths
+    return any(name in paths for name in ("gpu_filter/", "held_row", "team_row"))
 
 
 @pytest.mark.parametrize("name", CALLS)

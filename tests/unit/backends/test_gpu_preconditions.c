@@ -264,6 +264,9 @@ static void check_kernel(const selection *of, const st_gpu_variant *variant, con
         assert_in_range(variant->queue - (variant->bits == 32), numbers->width, 2 * numbers->width - 1);
     }
     if (st_is_kernel(variant, "held_ranks")) assert_true(numbers->width <= 4 && variant->unroll * variant->workgroup >= numbers->full_cols);
+    /* A step may reach beyond a piece's end, which must not wrap around. */
+    if (variant->source == ST_GPU_SOURCE_ROWS && st_is_kernel(variant, "radix vector_radix reduction heap queue_heap"))
+        assert_in_range(numbers->piece_cols, 1, (uint64_t)3 << 30);
     if (st_is_kernel(variant, "reduction")) assert_true(kept == 1 && variant->workgroup % 32 == 0);
     if (st_is_kernel(variant, "team_row held_row held_ranks reduction")) assert_false(numbers->flags & ST_GPU_NUMBERS_REVERSED);
     if (st_is_kernel(variant, "network")) {

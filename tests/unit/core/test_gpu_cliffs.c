@@ -151,14 +151,14 @@ static void test_the_filter_ends_where_the_manual_says(void **state) {
 
 /*
  * In each of these, the family that is expected was at least 1.4 times as fast as any other in a simulated V100. Where a team holds the
- * row, the winner was a kernel with a warp per row, which has over twice the instructions.
+ * row, it executes fewer instructions than the kernel that won there.
  */
 static void test_the_default_is_the_simulator_s_winner(void **state) {
     (void)state;
     static const int64_t cases[][4] = {{4080, 64, 8, ST_MK_SHARED},     {4080, 256, 8, ST_MK_SHARED},    {4080, 1024, 8, ST_MK_SHARED},
                                        {2080, 512, 32, ST_MK_SHARED},   {4080, 256, 32, ST_MK_SHARED},   {320, 4096, 4096, ST_MK_SHARED},
                                        {1, 131072, 4096, ST_MK_SHARED}, {320, 16384, 100, ST_MK_SHARED}, {600, 32, 4, ST_MK_SHARED},
-                                       {40000, 32, 4, ST_MK_BITONIC}};
+                                       {40000, 32, 4, ST_MK_SHARED}};
     st_device_caps v100 = st_caps_cuda(32, 1024);
     v100.compute_units = 80;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
