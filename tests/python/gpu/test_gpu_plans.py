@@ -84,7 +84,7 @@ def test_explain_names_the_kernel_that_runs(device, use_rules, rules):
     x = data(3, 200)
     tensor = st.tensor(x).to(device)
     plan = st.explain(tensor, 5)
-    assert runs_filter(lambda: tensor.topk(5), st.topk(x, 5, device="cpu")) == ("filter" in plan.kernel)
+    assert runs_filter(lambda: tensor.topk(5), st.topk(x, 5, device="cpu")) == ("filter" in plan.kernel or "team_row" in plan.kernel)
     if rules == "mk: warp":
         of_array = st.plan(3, 200, 5, device=device).kernel
         assert ("warp" in plan.kernel) == ("warp" in of_array and runs_lane_queues(device))
