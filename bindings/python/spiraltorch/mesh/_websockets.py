@@ -21,12 +21,11 @@ import ssl
 import threading
 import typing
 
-from .keys import OPEN_LOOPBACK, Key, is_loopback, token_digest, token_digests
+from .keys import OPEN_LOOPBACK, Key, is_loopback, normalized_origins, token_digest, token_digests
 
 Certificate = typing.Union[ssl.SSLContext, Key, tuple[Key, Key]]
 
 _ADDRESS = re.compile(r"(wss?)://(\[[0-9a-fA-F:.]+\]|[\w.*-]+):(\*|\d{1,5})/?")
-_ORIGIN = re.compile(r"https?://(\[[0-9a-f:.]+\]|[a-z0-9_.-]+)(:\d{1,5})?")
 _POLICY_VIOLATION, _TRY_LATER = 1008, 1013  # close codes of RFC 6455 and its registry
 _MOST_CONNECTIONS = 512
 _TOKEN_TIMEOUT, _TOKEN_CHECK = 10.0, 0.5  # seconds to wait for the first message; between readings of the token file
@@ -46,16 +45,6 @@ class _Connection:
     outgoing: asyncio.Queue[bytes]
     incoming: collections.deque[bytes] = dataclasses.field(default_factory=collections.deque)
     is_closed: bool = False
-
-
-def _origins(given: str | typing.Iterable[str] | None) -> set[str]:
-    if given is None:
-        raise ValueError('origins: is missing, and any website can connect here; list those that may, such as ["http://127.0.0.1:8400"]')
-    origins = [given] if isinstance(given, str) else list(given)
-    for each in origins:
-        if not isinstance(each, str) or not _ORIGIN.fullmatch(each.lower()):
-            raise ValueError(f'origins: {each!r} is not a scheme, a host and an optional port, such as "https://example.org"')
-    return {re.sub(r"^(http://.*):80$|^(https://.*):443$", r"\1\2", each.lower()) for each in origins}  # as browsers send them
 
 
 def _tls(certificate: Certificate) -> ssl.SSLContext:
@@ -90,7 +79,8 @@ class Listener:
             raise ValueError(f'listen: {address!r} is not an address such as "ws://127.0.0.1:7002"')
         scheme, host, port = parts[1], "127.0.0.1" if parts[2] == "localhost" else parts[2], 0 if parts[3] == "*" else int(parts[3])
         _check_security(address, scheme == "wss", is_loopback(host), access, is_open)
-        self._origins, self._tokens = _origins(access.origins), None if access.tokens is None else os.path.abspath(access.tokens)
+        self._origins = normalized_origins(access.origins)
+        self._tokens = None if access.tokens is None else os.path.abspath(access.tokens)
         tls = None if access.certificate is None else _tls(access.certificate)
         try:
             serve = importlib.import_module("websockets.asyncio.server").serve

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""CURVE keys in libzmq's format, 40 characters of Z85 (ZeroMQ RFC 32), key files with one key per line, and tokens for browsers."""
+"""CURVE keys in libzmq's format, 40 characters of Z85 (ZeroMQ RFC 32), key files with one key per line, and web tokens and origins."""
 from __future__ import annotations
 
 import contextlib
@@ -17,6 +17,7 @@ __all__ = ["make_key", "make_token"]
 
 Key = typing.Union[str, "os.PathLike[str]"]
 _Z85 = re.compile(r"[0-9a-zA-Z.\-:+=^!/*?&<>()\[\]{}@%$#]{40}")
+_ORIGIN = re.compile(r"https?://(\[[0-9a-f:.]+\]|[a-z0-9_.-]+)(:\d{1,5})?")
 _SECRET = "secret "  # before a secret key, so that it is never taken for a public one, nor the other way round
 _LARGEST_FILE = 1 << 20
 OPEN_LOOPBACK = "key=False, which admits every account on this machine"
@@ -35,6 +36,17 @@ def is_loopback(host: str) -> bool:
         return ipaddress.ip_address(host.strip("[]")).is_loopback
     except ValueError:
         return False
+
+
+def normalized_origins(given: str | typing.Iterable[str] | None) -> set[str]:
+    """Return origins as browsers send them: in lowercase, and without a default port. Raises ValueError for a malformed one."""
+    if given is None:
+        raise ValueError('origins: is missing, and any website can connect here; list those that may, such as ["http://127.0.0.1:8400"]')
+    origins = [given] if isinstance(given, str) else list(given)
+    for each in origins:
+        if not isinstance(each, str) or not _ORIGIN.fullmatch(each.lower()):
+            raise ValueError(f'origins: {each!r} is not a scheme, a host and an optional port, such as "https://example.org"')
+    return {re.sub(r"^(http://.*):80$|^(https://.*):443$", r"\1\2", each.lower()) for each in origins}
 
 
 def make_key(path: Key) -> str:
