@@ -5,8 +5,10 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -149,25 +151,52 @@ async function start(tab, fields) {
 /** Opens the demo page, and starts it. `script` runs before the page's own. */
 const join = async (browser, address, token, label, script) => start(await browser.open('/site/mesh/index.html', script), { address, token, label });
 
-/** Starts Python. `expect` resolves to the match of the next line that matches a pattern. */
+/** Starts Python. `expect` resolves to the match of the next line that matches a pattern. `errors` returns its stderr so far. */
 function runPython(t, words) {
-    const child = spawn(python, words, { stdio: ['pipe', 'pipe', 'inherit'] });
+    const child = spawn(python, words);
     t.after(() => child.kill());
+    let stderr = '';
+    child.stderr.on('data', (part) => { stderr += part; }).pipe(process.stderr, { end: false });
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
     const expect = async (pattern) => {
         for (let line; !(line = await lines.next()).done;) if (pattern.test(line.value)) return pattern.exec(line.value);
         throw new Error(`the Python agent ended before printing ${pattern}`);
     };
-    return { child, expect };
+    return { child, expect, errors: () => stderr };
 }
 
-async function runExample(t, { origin }) {
-    const { child, expect } = runPython(t, [example, '--listen', 'ws://127.0.0.1:*', '--origin', origin]);
-    const [, token] = await expect(/^token: (.*)/), [, address] = await expect(/^listening on (.*)/);
-    return { child, expect, token, address };
+/** Starts the example. It prints a token only if it has no file of `tokens`. */
+async function runExample(t, { origin, listen = 'ws://127.0.0.1:*', tokens }) {
+    const running = runPython(t, [example, '--listen', listen, '--origin', origin, ...(tokens ? ['--tokens', tokens] : [])]);
+    const [, token] = tokens ? [] : await running.expect(/^token: (.*)/), [, address] = await running.expect(/^listening on (.*)/);
+    return { ...running, token, address };
 }
 
-const skip = missing('chromium') || (lacksPython && 'no Python with spiraltorch, NumPy, pyzmq and websockets');
+/** Returns a token file, and the tokens of its two lines. */
+function makeTokens(t) {
+    const folder = mkdtempSync(path.join(tmpdir(), 'spiraltorch-tokens-')), file = path.join(folder, 'tokens');
+    t.after(() => rmSync(folder, { recursive: true }));
+    const script = 'import sys; from spiraltorch.mesh import make_token; print(make_token(sys.argv[1]), make_token(sys.argv[1]))';
+    return [file, ...spawnSync(python, ['-c', script, file], { encoding: 'utf8' }).stdout.trim().split(' ')];
+}
+
+const revokeLastToken = (file) => writeFileSync(file, readFileSync(file, 'utf8').split('\n')[0]);
+
+/** Connects without a browser, and sends the messages. `first` resolves to the first reply, and `closed` to the end of the connection. */
+async function call(t, address, messages, headers = {}) {
+    const socket = new WebSocket(address, { headers }), replies = [];
+    t.after(() => socket.close());
+    socket.onmessage = ({ data }) => replies.push(data);
+    const closed = once(socket, 'close').then(([{ code }]) => ({ code, replies }));
+    const first = Promise.race([once(socket, 'message'), closed]).then(() => replies[0]);
+    await Promise.race([once(socket, 'open'), closed]);
+    for (const message of messages) socket.send(message);
+    return { socket, first, closed };
+}
+
+const request = (token) => JSON.stringify({ token, label: 1 });
+const withoutBrowser = { skip: lacksPython && 'no Python with spiraltorch, NumPy, pyzmq and websockets', timeout: 120_000 };
+const skip = missing('chromium') || withoutBrowser.skip;
 const WARNING = 'document.getElementById("warning").value', CLASS = 'document.forms[0].elements.label.value';
 /** Waits until the page shows a state, and a reason that matches. */
 const shows = (tab, state, reason = /^$/) =>
@@ -228,7 +257,9 @@ test('the page shows its real state', { skip }, (t) => withTabs(async (browser) 
     const { token, address } = await runExample(t, browser);
 
     // The address has no listener until the relay is opened.
+    let relayed = 0;
     const relay = net.createServer((socket) => {
+        relayed++;
         const onward = net.connect(new URL(address).port, '127.0.0.1');
         for (const each of [socket, onward]) each.on('error', () => {}).pipe(each === socket ? onward : socket);
     });
@@ -242,6 +273,7 @@ test('the page shows its real state', { skip }, (t) => withTabs(async (browser) 
     relay.listen(port, '127.0.0.1');
     await first.until(`last.state === 'training' && last.steps > 0`);
     assert.equal(await first.evaluate(WARNING), '');
+    assert.equal(relayed, 2, "one forwarded port carries the lobby's connection and the agent's");
 
     // At most the report of the new state and the one before it are under way.
     await first.evaluate('globalThis.isBusy = true; globalThis.reports = 0; new Promise((resolve) => setTimeout(resolve, 2000))');
@@ -266,9 +298,89 @@ test('a refused token or origin ends the attempt, and spaces around a token do n
 test('the example checks its address, and ends without waiting if no tab came', { skip }, () => {
     const run = (address) => spawnSync(python, [example, '--listen', address], { encoding: 'utf8', input: '\n\n' });
     assert.match(run('ws://127.0.0.1').stderr, /is not a loopback address/);
+    assert.match(run('ws://mesh.invalid:7002').stderr, /is not a loopback address/);
     const { status, stderr } = run('ws://localhost:*');
     assert.deepEqual([status, stderr], [0, '']);
 });
+
+for (const host of ['127.0.0.2', '::1']) {
+    test(`the example listens on ${host}`, withoutBrowser, async (t) => {
+        const probe = net.createServer().listen(0, host), isAvailable = await once(probe, 'listening').then(() => true, () => false);
+        probe.close();
+        if (!isAvailable) return t.skip(`this machine has no ${host}`);
+        const start = net.isIPv6(host) ? `ws://[${host}]:` : `ws://${host}:`;
+        const { token, address } = await runExample(t, { origin: 'http://127.0.0.1:1', listen: `${start}*` });
+        assert.ok(address.startsWith(start), address);
+        assert.match(await (await call(t, address, [request(token)])).first, /"label": 1/);
+    });
+}
+
+test('the example normalizes --origin, checks it first, and needs only a token of other programs', withoutBrowser, async (t) => {
+    const { token, address } = await runExample(t, { origin: 'http://LOCALHOST:80' });
+    assert.match(await (await call(t, address, [], { origin: 'http://localhost:1' })).first, /--origin http:\/\/localhost:1"/);
+    assert.match(await (await call(t, address, [request(token)], { origin: 'http://localhost' })).first, /"label": 1/);
+    assert.match(await (await call(t, address, [request('wrong')])).first, /token is missing or not valid/);
+    assert.match(await (await call(t, address, [request(token)])).first, /"label": 2/);
+});
+
+test('the example closes malformed and silent connections, and prints nothing', withoutBrowser, async (t) => {
+    const { child, errors, address } = await runExample(t, { origin: 'http://127.0.0.1:1' }), silent = await call(t, address, []);
+    for (const message of ['', 'x', '{}', '[]', '{"token": 1, "label": 1}', '['.repeat(500_000), Uint8Array.of(255)]) {
+        assert.deepEqual(await (await call(t, address, [message])).closed, { code: 1000, replies: [] });
+    }
+    for (const message of ['token x', request('\ud800')]) assert.equal((await (await call(t, address, [message])).closed).code, 1008);
+    for (const text of ['', 'x\r\n\r\n', 'GET / HTTP/1.1\r\n\r\n']) {
+        await once(net.connect(new URL(address).port, '127.0.0.1').end(text).resume(), 'close');
+    }
+    await silent.closed;
+    child.stdin.end('\n\n');
+    assert.deepEqual([await once(child, 'close'), errors()], [[0, null], '']);
+});
+
+test('a revoked token cannot finish, and its agent is rejected', withoutBrowser, async (t) => {
+    const [tokens, kept, revoked] = makeTokens(t), { address } = await runExample(t, { origin: 'http://127.0.0.1:1', tokens });
+    const tab = await call(t, address, [request(revoked)]), agent = await call(t, address, [`token ${revoked}`, new Uint8Array(0)]);
+    await Promise.all([tab.first, agent.first]);
+    revokeLastToken(tokens);
+    tab.socket.send('finish');
+    assert.match((await tab.closed).replies.at(-1), /token was revoked/);
+    assert.equal((await agent.closed).code, 1008);
+    assert.match(await (await call(t, address, [request(kept)])).first, /"label": 1, "state": "paused"/);
+});
+
+// The example's last moments: its agent has closed and its token file is deleted, while the lobby still serves.
+const LAST_MOMENTS = `
+import os, runpy, sys, numpy, spiraltorch.mesh
+example, tokens, origin = runpy.run_path(sys.argv[1]), sys.argv[2], "http://127.0.0.1:1"
+with spiraltorch.mesh.Agent({"w": numpy.zeros(1, "f4")}, 0, "ws://127.0.0.1:*", origins=origin, tokens=tokens) as agent:
+    lobby = example["Lobby"](example["loopback_address"]("ws://127.0.0.1:*"), origin, tokens, agent)
+    print(lobby.address, flush=True)
+    while not lobby.finish_reason:
+        agent.step()
+os.remove(tokens)
+print("deleted", flush=True)
+input()`;
+
+test('a tab that is finishing is not refused when the token file is deleted', withoutBrowser, async (t) => {
+    const [tokens, token] = makeTokens(t), { child, expect } = runPython(t, ['-c', LAST_MOMENTS, example, tokens]);
+    const [address] = await expect(/^ws:.*/), tab = await call(t, address, [request(token), 'finish']);
+    await expect(/^deleted/);
+    assert.deepEqual(await (await call(t, address, [`token ${token}`])).closed, { code: 1000, replies: [] });
+    await new Promise((resolve) => setTimeout(resolve, 1500)); // three checks of the token
+    child.stdin.end('\n');
+    assert.deepEqual((await tab.closed).replies, []);
+});
+
+test('a tab with a revoked token stops, and frees its class', { skip }, (t) => withTabs(async (browser) => {
+    const [tokens, kept, revoked] = makeTokens(t), { address } = await runExample(t, { origin: browser.origin, tokens });
+    const first = await join(browser, address, kept, 1), second = await join(browser, address, revoked, 2);
+    for (const tab of [first, second]) await shows(tab, 'training');
+    revokeLastToken(tokens);
+    await shows(second, 'stopped', /token was revoked/);
+    await shows(first, 'paused', /purple tab has left/);
+    await start(second, { address, token: kept });
+    for (const tab of [first, second]) await shows(tab, 'training');
+}, { seconds: 300 }));
 
 test('a new tab takes the free class, and a good model survives a reload and Finish', { skip }, (t) => withTabs(async (browser) => {
     const { child, expect, token, address } = await runExample(t, browser), exit = once(child, 'exit');

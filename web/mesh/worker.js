@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: AGPL-3.0-or-later
 // worker.js - trains on one class, in step with the Python agent, and posts the model to the page. Workers keep running in background tabs.
-// The Lobby of examples/python/mesh_with_browsers.py assigns the class, and says when to train.
+// The Lobby of examples/python/mesh_with_browsers.py assigns the class, says when to train, and relays the agent's connection.
 import { checkAddress } from '../spiraltorch/dialer.js';
 import { Agent } from '../spiraltorch/mesh.js';
 import { emptyModel, POINTS, train } from './classifier.js';
@@ -8,7 +8,7 @@ import { emptyModel, POINTS, train } from './classifier.js';
 const LEARNING_RATE = 0.1, REPORT_MS = 250, REDIAL_MS = 1000;
 const patience = 3600; // seconds; a tab must not go on by itself while the Python process is suspended
 const model = emptyModel(), timer = setInterval(report, REPORT_MS);
-/** @type {{ label: number, address: string, state: 'training' | 'paused' | 'finishing', reason: string } | undefined} the lobby's latest */
+/** @type {{ label: number, state: 'training' | 'paused' | 'finishing', reason: string } | undefined} the lobby's latest */
 let order;
 /** @type {{ state: 'finished' | 'stopped', reason: string } | undefined} */
 let ending;
@@ -40,8 +40,8 @@ function end(/** @type {'finished' | 'stopped'} */ state, /** @type {string} */ 
     report();
 }
 
-async function trainUntilFinished(/** @type {string} */ token) {
-    const { label, address } = order, onWarning = (warning) => postMessage({ warning });
+async function trainUntilFinished(/** @type {string} */ address, /** @type {string} */ token) {
+    const { label } = order, onWarning = (warning) => postMessage({ warning });
     agent = await Agent.create(model, { id: label, neighbours: address, token, share: POINTS, joins: true, patience, onWarning });
     if (ending) return agent.close();
     while (order.state !== 'finishing') {
@@ -67,7 +67,7 @@ function dial(/** @type {{ address: string, token: string, label: number }} */ r
         const message = JSON.parse(data), isFirst = !order;
         if (message.refusal) return end('stopped', message.refusal);
         order = message;
-        if (isFirst) trainUntilFinished(token).catch((error) => end('stopped', error.message));
+        if (isFirst) trainUntilFinished(address, token).catch((error) => end('stopped', error.message));
         report();
     };
     lobby.onclose = () => {
