@@ -140,7 +140,7 @@ static void test_a_family_has_the_kernels_of_its_self_checks(void **state) {
     st_rank_request request;
     st_plan plan;
     check_again(gpu);
-    st_rank_request_init(&request, ST_TOPK, 64, 3000000, 10);
+    st_rank_request_init(&request, ST_TOPK, 64, 3000000, 1);
     prepare(context, &request, &plan);
 
     st_gpu_family family;
