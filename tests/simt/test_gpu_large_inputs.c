@@ -147,7 +147,8 @@ static void test_a_family_has_the_kernels_of_its_self_checks(void **state) {
     st_gpu_variant listed[ST_GPU_FAMILY_KERNELS];
     plan.choice = st_gpu_fit_to(&plan, &opened.limits, 0);
     assert_true(st_gpu_family_of(&plan, &opened, &(st_gpu_layout){.row_stride = request.cols, .col_stride = 1}, true, &family));
-    const int32_t count = st_gpu_family_kernels(&family, &(atomic_bool){false}, listed);
+    const atomic_bool is_canceled = false;
+    const int32_t count = st_gpu_family_kernels(&family, &is_canceled, listed);
     const st_gpu_kernels *kernels = gpu->calls->kernels(gpu->device);
     uint64_t found = 0;
     for (int i = 0; i < ST_GPU_KERNEL_BUCKETS; i++)

@@ -135,8 +135,9 @@ static void run_compilation(void *argument) {
     st_gpu_compiled *kernel;
     job->status = st_gpu_kernel_take(job->kernels, job->variant, false, &kernel);
     st_message_copy(job->message);
-    job->has_stalled = job->status == ST_OK && !kernel->is_from_disk;
-    if (job->status == ST_OK) st_gpu_kernel_give(job->kernels, kernel);
+    if (kernel == nullptr) return;
+    job->has_stalled = !kernel->is_from_disk;
+    st_gpu_kernel_give(job->kernels, kernel);
 }
 
 static uint32_t find_missing(st_gpu_kernels *kernels, const st_gpu_variant *const *variants, uint32_t count, compilation *jobs) {

@@ -162,8 +162,8 @@ st_status st_simt_add_quantiles(const st_backend *backend, const st_gpu_quantile
     st_gpu_row_quantiles counting = quantiles->counting;
     st_gpu_opened opened;
     st_status status = *out == NULL ? begin(backend, &opened, out) : st_gpu_open(backend->self, &opened);
-    if (status != ST_OK) return status;
     st_simt_prepared *prepared = *out;
+    if (status != ST_OK || prepared == NULL) return status;
     const uint64_t selected = (uint64_t)(request->rows * quantiles->width) * quantiles->windows.count;
     prepared->request = quantiles->plans[0].request;
     prepared->result = st_quantile_dtype(request->dtype, request->method);
