@@ -57,7 +57,9 @@ def run(tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("call", "kernels"), [("st.topk(x, k)", 20), ("st.topk(x, k, sorted=False)", 25), ("st.median(x, 1)", 10)], ids=["topk", "unsorted", "median"]
+    ("call", "kernels"),
+    [("st.topk(x, k)", 20), ("st.topk(x, k, sorted=False)", 25), ("st.median(x, 1)", 10)],
+    ids=["topk", "unsorted", "median"],
 )
 def test_a_service_stops_compiling(run, call, kernels):
     run(f"""
