@@ -8,6 +8,7 @@ COUNTING = [
     ("mk: bitonic; use_2ce: 0", 37),
     ("mk: shared; use_2ce: 0", 301),
     ("mk: shared; use_2ce: 0", 6001),
+    ("mk: shared; use_2ce: 0", 16411),  # too long for registers
     ("mk: shared; use_2ce: 1", 6001),
     ("mk: radix; use_2ce: 0", 301),
     ("mk: radix; use_2ce: 1", 8301),

@@ -128,7 +128,7 @@ static void test_the_filter_sweeps_once(void **state) {
     (void)state;
     if (device == NULL) skip();
     static const st_data shapes[] = {ST_DATA_NORMAL, ST_DATA_ASCENDING, ST_DATA_DESCENDING, ST_DATA_EQUAL, ST_DATA_FEW, ST_DATA_MASKED};
-    static const int64_t widths[] = {100, 5000, 40000}, ks[] = {1, 8, 64};
+    static const int64_t widths[] = {100, 5000, 40000}, ks[] = {2, 8, 64};
     for (size_t shape = 0; shape < sizeof shapes / sizeof shapes[0]; shape++)
         for (size_t i = 0; i < 3; i++)
             for (int32_t two = 0; two < 2; two++) {

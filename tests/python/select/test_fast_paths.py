@@ -203,7 +203,7 @@ CALLS: dict[str, Callable[[], object]] = {
     "gpu_filter/sampled_rows": lambda: st.topk(noise(2, 5000), 100, device="cuda:0"),
     "gpu_filter/shared_sample": lambda: st.topk(noise(50_000), 100, device="cuda:0"),
     "gpu_filter/merged_pieces": lambda: st.topk(noise(2 * MANY), 100, device="cuda:0"),
-    "gpu_filter/quantile": lambda: st.median(st.tensor(noise(2, 1000), device="cuda:0"), 1),
+    "gpu_filter/quantile": lambda: st.median(st.tensor(noise(2, 20000), device="cuda:0"), 1),
 }
 
 # The portable kernels have no such paths.

@@ -65,7 +65,8 @@ static void test_the_limit(void **state) {
     st_set_variable("SPIRAL_HEUR_K", "mk: 1; mkd: kway");
     st_context *context = st_context_with_warnings(&warnings);
     for (int64_t cols = 16; cols < 100000; cols += cols / 8) {
-        const st_rank_request request = st_request_for(ST_TOPK, 1, cols, 4);
+        st_rank_request request = st_request_for(ST_TOPK, 1, cols, 4);
+        request.dtype = ST_F64; /* a team would hold shorter keys, and always win */
         st_plan plan;
         st_choice filter;
         assert_int_equal(st_plan_request(context, &request, NULL, &caps, &plan), ST_OK);
