@@ -13,7 +13,7 @@ const SCANNERS = 1u << LOG_SCANNERS;
 const DIGIT_BITS = min(LOG_SCANNERS + 4u, BITS);
 const BINS = 16u * SCANNERS;
 
-var<workgroup> bins: array<atomic<u32>, 17u * SCANNERS>; // with room for a spare bin, and later for the winners' columns
+var<workgroup> bins: array<atomic<u32>, 17u * SCANNERS>; // with room for spare bins, and later for the winners' columns
 var<workgroup> found_bin: atomic<u32>;
 var<workgroup> found_counts: atomic<u32>; // Edge.earlier in the low 16 bits, and Edge.later in the high ones
 
@@ -28,6 +28,7 @@ struct Edge {
 var<private> has_keys: bool;
 var<private> usual: u32;  // without MERGES_ATOMICS: a key that may be frequent,
 var<private> copies: u32; // and how many of this thread's keys equal it
+var<private> spare: u32;  // this thread's spare bin
 
 fn copies_of(key: u32) -> u32 {
     var count = 0u;
@@ -46,15 +47,17 @@ fn load_row(part: Part, thread: u32) {
     if (has_keys && !MERGES_ATOMICS) {
         usual = select(keys[UNROLL - 1u], keys[0], keys[0] == keys[UNROLL / 2u]);
         copies = copies_of(usual);
+        spare = BINS + thread % 32u;
     }
 }
 
-// `distance` is from the start of the range. If the hardware merges additions, those beyond it go to the next bin, which saves a branch.
+// `distance` is from the start of the range. Keys beyond it are counted in a later bin, since a branch for each key takes SwiftShader
+// minutes to compile. Unless the hardware merges additions, adjacent threads have different spare bins for them.
 fn count_key(key: u32, distance: u32, beyond: u32, shift: u32) {
     if (MERGES_ATOMICS) {
         atomicAdd(&bins[min(distance, beyond) >> shift], 1u);
-    } else if (key != usual && (distance < beyond || beyond == 0xffffffffu)) {
-        atomicAdd(&bins[distance >> shift], 1u);
+    } else {
+        atomicAdd(&bins[select(min(distance >> shift, spare), spare, key == usual)], 1u);
     }
 }
 
@@ -121,8 +124,10 @@ fn find_edge(rank: u32, is_alone: bool, thread: u32) -> Edge {
 // Returns a bit for each of the columns from thread * UNROLL on, which is set if the column's key is in [low, low + span].
 fn columns_within(low: u32, span: u32, thread: u32) -> u32 {
     var mask = 0u;
-    if (has_keys) {
+    if (has_keys && MERGES_ATOMICS) { // NVIDIA's compiler turns each branch into one predicated instruction
         @each if (keys[$] - low <= span) { mask |= 1u << $u; }
+    } else if (has_keys) {
+        @each mask |= select(0u, 1u << $u, keys[$] - low <= span);
     }
     return transposed(mask, thread);
 }
