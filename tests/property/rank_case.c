@@ -260,6 +260,7 @@ void random_gpu_sizes(random_state *random, st_choice sizes[GPU_SIZES]) {
     for (int i = 0; i < GPU_SIZES; i++)
         sizes[i] = (st_choice){.wg = 1 << random_below(random, 11), .kl = 1 << random_below(random, 6), .tile = random_power(random, 6, 15),
                                .ctile = random_power(random, 6, 11)};
+    sizes[0].wg = 32 * (3 + 2 * (int32_t)random_below(random, 4)) << random_below(random, 3); /* no power of two */
 }
 
 st_choice random_gpu_choice(random_state *random, int32_t kind, const st_choice sizes[GPU_SIZES]) {

@@ -187,6 +187,8 @@ static const struct form {
     {ST_F32, 128, 3001, 1499, 1503, ST_NAN_LEAST, DOWN | LENGTHS, 1, HELD},
     {ST_F16, 64, 999, 996, 999, ST_NAN_LAST, DOWN | STRIDED, 1, HELD},
     {ST_I8, 96, 700, 0, 2, ST_NAN_GREATEST, LENGTHS, 1, HELD},
+    {ST_F32, 192, 20011, 0, 100, ST_NAN_GREATEST, DOWN, 1, SAMPLED}, /* no power of two, and more than half the least number of bins */
+    {ST_F32, 160, 20011, 9990, 10020, ST_NAN_LAST, 0, 1, TWO_SIDED},
 };
 
 st_gpu_case st_filter_form(int number) {

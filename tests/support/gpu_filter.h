@@ -28,7 +28,7 @@ typedef enum st_row_kind {
 /* Fills a contiguous row of a request with an st_data or an st_row_kind. */
 void st_fill_row(st_random *random, const st_rank_request *request, int kind, void *row);
 
-enum { ST_FILTER_FORMS = 35 };
+enum { ST_FILTER_FORMS = 37 };
 
 /* A case with a row of each kind. It is valid until the next call. */
 st_gpu_case st_filter_form(int number);

@@ -204,6 +204,7 @@ static void check_filter(const selection *of, const st_gpu_variant *variant, con
     const uint64_t sorted_slots = numbers->own[0], list_slots = numbers->own[1], slots = sorted_slots + list_slots;
     assert_true(numbers->full_cols <= INT32_MAX && numbers->width <= ST_GPU_FILTER_MAX_RANKS);
     assert_true(variant->compact >= 1 && variant->unroll >= 1);
+    assert_int_equal(variant->queue & (variant->queue - 1), 0); /* the bins */
     if (variant->packed) assert_true(of->layout.col_stride == 1 && variant->source == ST_GPU_SOURCE_ROWS);
     if (variant->packed) assert_in_range(variant->unroll * (32 / variant->bits), 1, 32);
     if (variant->options & (ST_GPU_FILTER_WRITES_LISTS | ST_GPU_FILTER_READS_LISTS)) {
@@ -345,7 +346,30 @@ static void test_empty_selections_have_no_dispatch(void **state) {
     }
 }
 
+/* A list's rounds are counted by the first. The last may serve far fewer of the input's rows. */
+static void test_a_short_last_round_is_not_refused(void **) {
+    enum { ROWS = (1 << 24) + 1, LAST_ROWS = 132, LISTED = 10 };
+    const st_gpu_opened opened = {.limits = {.binding_bytes = 128 << 20, .invocations = 256, .shared_bytes = 16384, .groups = 65535}};
+    st_rank_request request;
+    st_plan plan = {.caps = st_caps_wgpu(32, 0, 256)};
+    st_rank_request_init(&request, ST_TOPK, ROWS, 2, 1);
+    request.outputs = ST_OUT_VALUES;
+    assert_int_equal(st_request_check(&request, 1, &plan.request), ST_OK);
+    st_gpu_fallback(&plan.request, &plan.caps, &plan.choice);
+    st_gpu_layout layout = {.row_stride = 1,
+                            .col_stride = ROWS,
+                            .input_bytes = (uint64_t)8 * ROWS,
+                            .values_bytes = (uint64_t)4 * LISTED,
+                            .values_stride = 1,
+                            .output_rows = LISTED,
+                            .has_list = 1,
+                            .first_listed = ROWS - LAST_ROWS,
+                            .listed_rows = LAST_ROWS};
+    assert_int_equal(st_gpu_compose_some(&plan.request, &plan.choice, &opened, 0, &layout, &program), ST_OK);
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_selections), cmocka_unit_test(test_empty_selections_have_no_dispatch)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_random_selections), cmocka_unit_test(test_empty_selections_have_no_dispatch),
+                                       cmocka_unit_test(test_a_short_last_round_is_not_refused)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

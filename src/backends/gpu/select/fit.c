@@ -38,6 +38,7 @@ static st_status check_dispatches(const st_rank_request *request, const st_gpu_l
     enum { MAX_DISPATCHES = 1 << 16 };
     const uint64_t row_bytes = (uint64_t)(request->cols * llabs(layout->col_stride) * st_dtype_size(request->dtype));
     if (llabs(layout->col_stride) <= 1 || row_bytes <= st_gpu_most_bound(limits) || limits->backend != 0) return ST_OK;
+    if (layout->first_listed > 0) return ST_OK; /* the first round was checked for all */
     const uint64_t rounds = layout->listed_rows > 0 ? (uint64_t)request->rows / layout->listed_rows : 1;
     if (rows / layout->output_rows * program->count <= MAX_DISPATCHES / rounds) return ST_OK;
     return st_fail(ST_E_UNSUPPORTED, "each strided row spans %llu bytes, and this GPU's kernels reach %llu; make the rows contiguous first",

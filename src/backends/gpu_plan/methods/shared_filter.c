@@ -163,10 +163,10 @@ static void set_memory(const st_gpu_composer *composer, struct pass *pass) {
     st_gpu_variant *variant = &pass->variant;
     const uint32_t limit = composer->limits->shared_bytes;
     const uint32_t useful_bins = st_gpu_power_from(larger(pass->sorted_slots / 4, variant->workgroup));
-    const uint32_t min_bins = pass->draws > 0 ? larger(SAMPLED_BINS, 2 * variant->workgroup) : MIN_BINS;
+    const uint32_t min_bins = pass->draws > 0 ? larger(SAMPLED_BINS, 2 * st_gpu_power_from(variant->workgroup)) : MIN_BINS;
     uint32_t bins = smaller(larger(useful_bins, min_bins), MAX_BINS);
     while (bins > SAMPLED_BINS && bins * 4 > limit / 4) bins /= 2;
-    variant->queue = bins;
+    variant->queue = bins; /* a power of two, because the kernel masks with it */
     /* Unsorted outputs get their places from a bitmap of the row, or else from a second sort of the window in the list. */
     if (variant->sink == ST_GPU_SINK_INDEXED && composer->cols <= 32 * bins)
         variant->options |= ST_GPU_FILTER_MARKED;
