@@ -28,9 +28,10 @@ extern "C" {
  * warn(user, text): one line for the person who runs the program.
  * parallel_for(user, tasks, task, argument): calls task(argument, i) once for each i from 0 to before `tasks`, on any threads at once or
  *   one after the other, and returns, on the thread that called it, when all have returned. So a program's own job system does the work
- *   that a call shares out, with the same answers. start_thread is left with reading ahead, learning, and compiling GPU kernels.
+ *   that a call shares out, with the same answers. start_thread is left with what goes on between calls: reading ahead, and learning.
  *
- * Threads need stacks of 64 KB, the caller's as well. One that calls for a GPU, or tunes (tune.h), needs 1 MB.
+ * Threads need stacks of 64 KB, the caller's as well. One that calls for a GPU, or tunes (tune.h), needs 1 MB. So with a
+ * host's own start_thread, a call compiles its GPU kernels itself, one after the other, and none are compiled ahead.
  */
 typedef struct st_host {
     uint32_t struct_size; /* sizeof(st_host) */

@@ -63,7 +63,7 @@ static void leave_signals(sigset_t *before) {
 static int create_thread(struct thread_start *start) {
     sigset_t before; /* a thread begins with the mask of whoever starts it */
     leave_signals(&before);
-    /* The online tuner's thread compiles GPU kernels, for which the default stacks of macOS and musl are too small. */
+    /* Some threads compile GPU kernels, for which the default stacks of macOS and musl are too small. */
     enum { MIN_STACK_BYTES = 2 << 20 };
     pthread_attr_t attributes;
     size_t bytes = 0;
@@ -96,6 +96,8 @@ static void posix_join(void *user, void *thread) {
     pthread_join(start->thread, NULL);
     free(start);
 }
+
+bool st_host_has_large_stacks(const st_host *resolved) { return resolved->start_thread == posix_start; }
 
 void st_forget_thread(const st_host *host, void *thread) {
     if (host->join_thread == posix_join) free(thread);

@@ -12,6 +12,9 @@
 /* A copy of *host (NULL allowed) with every callback filled in. ST_E_ARGUMENT: struct_size, or half a thread pair. */
 st_status st_host_resolve(const st_host *host, st_host *resolved);
 
+/* Whether a compiler can run on the host's threads. Those of a caller's own start_thread may have only 64 KB. */
+bool st_host_has_large_stacks(const st_host *resolved);
+
 /* Makes a resolved host write warnings to standard error, unless it has a `warn` of its own. Does nothing in a browser. */
 void st_host_print_warnings(st_host *resolved);
 

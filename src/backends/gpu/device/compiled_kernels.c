@@ -156,7 +156,7 @@ st_status st_gpu_kernels_compile(st_gpu_kernels *kernels, const st_gpu_variant *
     const st_host *host = &kernels->host;
     compilation jobs[MAX_COMPILATIONS];
     const uint32_t missing = find_missing(kernels, variants, count, jobs);
-    for (uint32_t i = 1; i < missing; i++)
+    for (uint32_t i = 1; i < missing && st_host_has_large_stacks(host); i++)
         jobs[i].has_thread = host->start_thread(host->user, &jobs[i].thread, run_compilation, &jobs[i]) == 0;
 
     st_status status = ST_OK;

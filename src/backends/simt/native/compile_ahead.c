@@ -5,14 +5,18 @@
  * exit() runs NVRTC's static destructors, and a thread that is still compiling then crashes the process. So a handler that runs before
  * them cancels the compilation, and lets the compiler return. The remaining kernels are left to the next process.
  */
+#define _GNU_SOURCE /* nanosleep */
 #include "simt/native/compile_ahead.h"
 
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fp_env.h"
 #include "base/memory.h"
 #include "simt/native/compile.h"
+
+enum { POLL_NS = 20000000 };
 
 /* Held for each kernel. Several GPUs thus take one core, and those of one kind find each other's kernels in the cache. */
 static pthread_mutex_t compiling = PTHREAD_MUTEX_INITIALIZER;
@@ -28,9 +32,18 @@ static void stop_compiling(void) {
 
 static int is_stopped(void *ahead, void *) { return atomic_load(&is_exiting) || atomic_load(&((st_simt_ahead *)ahead)->is_canceled); }
 
-/* Handlers run in reverse order, and the compiler adds destructors as it goes, so each kernel gets a handler. */
+/* Returns false if the thread is stopped first. It polls, because another device's thread may keep the lock for all its kernels. */
+static bool take_turn(st_simt_ahead *ahead) {
+    while (pthread_mutex_trylock(&compiling) != 0) {
+        if (is_stopped(ahead, nullptr)) return false;
+        nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, nullptr);
+    }
+    return true;
+}
+
+/* Handlers run in reverse order, so each kernel gets one, which precedes the destructors that earlier compilations have added. */
 static bool compile_kernel(st_simt_device *device, const st_gpu_variant *variant) {
-    pthread_mutex_lock(&compiling);
+    if (!take_turn(&device->ahead)) return false;
     const bool is_cached = !is_stopped(&device->ahead, nullptr) && atexit(stop_compiling) == 0 &&
                            st_simt_compile_to_cache(device, variant, &(st_simt_cancellation){is_stopped, &device->ahead});
     pthread_mutex_unlock(&compiling);
@@ -69,7 +82,7 @@ void st_simt_compile_ahead(void *argument, const st_gpu_family *family) {
     st_simt_device *device = argument;
     st_simt_ahead *ahead = &device->ahead;
     const st_host *host = &device->host;
-    if (device->library->cache == nullptr || device->library->is_emulator || !is_owner()) return;
+    if (device->library->cache == nullptr || device->library->is_emulator || !st_host_has_large_stacks(host) || !is_owner()) return;
 
     pthread_mutex_lock(&ahead->lock);
     if (ahead->has_stalled && ahead->count < ST_SIMT_PENDING_FAMILIES) ahead->pending[ahead->count++] = *family;
