@@ -209,6 +209,16 @@ static void test_out_of_memory(void **state) {
     gpu->calls = real_calls;
     assert_non_null(strstr(st_last_message(), "is out of memory: 917504 bytes were requested"));
     expect_same("after the error", y, 0, 0);
+
+    /* From now on, an array takes no larger buffer than it needs. */
+    st_accel_buffer *idle;
+    OK(st_accel_take(gpu, ST_F32, 4096, 0, &idle));
+    st_accel_give(gpu, idle);
+    gpu->sizes_vary = true;
+    OK(st_accel_take(gpu, ST_F32, 2048, 0, &buffer));
+    assert_ptr_not_equal(buffer, idle);
+    st_accel_give(gpu, buffer);
+    OK(st_accel_trim(gpu));
 }
 
 static st_gpu_opened pretended;

@@ -6,7 +6,8 @@
  * training loop allocates nothing after its first steps. The backends' own pool has a fixed limit, and every free on CUDA waits.
  *
  * Batches of varying length overflow that limit. From then on, an array may take an idle buffer of up to twice its class. Before, it may
- * not, because parameters and optimizer state would hold the surplus for good.
+ * not, because parameters and optimizer state would hold the surplus for good. Nor may it once the device has been full, because the
+ * surplus of a live array cannot be reclaimed.
  */
 #include <string.h>
 
@@ -59,6 +60,7 @@ static st_status trim(st_accelerator *device) {
 /* A driver may keep freed memory until the work that used it is done. */
 static st_status reclaim(st_accelerator *device) {
     st_gpu_ticket ticket;
+    device->was_full = true;
     st_status status = trim(device);
     if (status == ST_OK) status = device->calls->mark(device->driver, &ticket);
     return status == ST_OK ? device->calls->finish(device->driver, ticket, "freeing memory") : status;
@@ -78,8 +80,8 @@ static st_status allocate(st_accelerator *device, uint64_t bytes, int32_t size_c
     if (status != ST_OK) {
         st_release(&device->host, buffer, sizeof *buffer);
         if (status != ST_E_MEMORY) return status;
-        return st_fail(ST_E_MEMORY, "device %s is out of memory: %llu bytes were requested, and tensors use %llu", device->info.id,
-                       (unsigned long long)bytes, (unsigned long long)counts->used_bytes);
+        return st_fail(ST_E_MEMORY, "device %s is out of memory: %llu bytes were requested, and tensors hold %llu", device->info.id,
+                       (unsigned long long)bytes, (unsigned long long)counts->reserved_bytes);
     }
     buffer->older = device->allocated;
     if (buffer->older != NULL) buffer->older->newer = buffer;
@@ -136,7 +138,7 @@ st_status st_accel_pool_take(st_accelerator *device, st_dtype dtype, int64_t cou
     }
     if (bytes > max_bytes) bytes = max_bytes;
     /* A recording keeps its buffers, and reuses each only within its class. */
-    const bool takes_larger = device->sizes_vary && recording == NULL;
+    const bool takes_larger = device->sizes_vary && !device->was_full && recording == NULL;
     *buffer = take_idle(device, size_class, size_class + (takes_larger ? CLASSES_PER_DOUBLING : 0), for_upload);
     if (*buffer == NULL) {
         const st_status status = allocate(device, bytes, size_class, buffer);

@@ -86,6 +86,7 @@ struct st_accelerator {
     st_accel_counts counts;
     st_accel_buffer *idle[ST_SIZE_CLASSES];
     bool sizes_vary;            /* the idle buffers have outgrown their limit since the caller last freed them */
+    bool was_full;              /* the driver has run out of memory at least once */
     st_accel_buffer *allocated; /* the newest */
     st_fault_tracker tracker;
 
