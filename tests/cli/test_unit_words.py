@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
-"""The word after a number is its unit if those of all first lines are units of one kind. A line with another is read like a CSV cell."""
+"""The word after a number is its unit if those of most first lines are units of one kind. A line with another is read like a CSV cell."""
 
 import pytest
 from cli_program import error, run
@@ -25,13 +25,16 @@ def largest(text, *options):
         ("name time unit\na 900 ms\nb 2 s\n", ["-c", "time"], "2", "seconds"),
         ("a 900  ms\nb   2  s\nc 0 errors\n", ["-c", 2], "2", "seconds"),
         (ALIGNED.format("ms", "s"), ["-c", "x"], "2", "seconds"),
-        ("a 900 s x\nb 2 h y\n", ["-c", 2], "7200", "seconds"),
+        ("a 900 s x\nb 2 h y\n", ["-c", 2, "--m-suffix", "minutes"], "7200", "seconds"),
+        ("a 900 ms\nb 2 s\nc 300 ms\nd 1 errors\n", ["-c", 2], "2", "seconds"),
+        ("d 1 errors\na 3 days x\nb 2 weeks x\nc 5 days x\n", ["-c", 2], "1209600", "seconds"),
+        ("a 0 ms x\n" + "b 30 sec x\n" * MANY + "z 1 min x\n", ["-c", 2], "60", "sec"),
         ("a 9 min\nb 2 min\nc 1 h late\n", ["-c", 2], "3600", "seconds"),
         ("a 5ms x\nb 9ms x\nc 2 min y\n", ["-c", 2], "120", "seconds"),
         ("a 900 min x\n" * MANY + "b 2 days y\n", ["-c", 2], "2880", "min"),
         ("a 9 msec x\n" * MANY + "b 0.3 s y\n", ["-c", 2], "300", "msec"),
     ],
-    ids=range(9),
+    ids=range(12),
 )
 def test_durations_are_converted(text, options, wanted, unit):
     value, notes = largest(text, *options)
@@ -51,8 +54,9 @@ def test_durations_are_converted(text, options, wanted, unit):
         (ALIGNED.format("KiB/s", "MiB/s"), "x", str(2 << 20)),
         ("name,x\na,941 Mbps\nb,1.05 Gbps\n", "x", "1050000000"),
         ("a=1 x=941 Mbps\na=2 x=1.05 Gbps\n", "x", "1050000000"),
+        ("900 KB a\n2 GB b\n300 KB c\n3 files found\n", 1, "2000000000"),
     ],
-    ids=range(10),
+    ids=range(11),
 )
 def test_sizes_and_rates_need_the_option(text, column, wanted):
     assert "--units compares sizes" in error("quantile", "-q", "-c", column, input=text, status=1)
@@ -66,6 +70,35 @@ def test_other_units_must_be_converted(first, other, count):
     for options in ([], ["--missing", "any"]):
         message = error("quantile", "-c", 2, *options, input=text, status=1)
         assert f'line {count + 1}, field 2: "2 {other}" is in a different unit' in message
+
+
+@pytest.mark.parametrize("first, other, option", [("w", "m", "--m-suffix"), ("s", "m", "--m-suffix"), ("B", "E", "--units")])
+@pytest.mark.parametrize("header", ["", "name age code\n"])
+def test_letters_may_be_units_or_labels(first, other, option, header):
+    text = f"{header}ann 52 {first}\nbob 45 {other}\neve 31 {other}\n"
+    message = error("quantile", "-c", 2, input=text, status=1)
+    assert option in message and "--delimiter blanks reads labels" in message
+    assert largest(text, "-c", 2, "--delimiter", "blanks") == ("52", "")
+    assert run("bottomk", "-k", 1, "-c", 2, "--show", 3, input=text, check=0).out == f"0\t0\t{other}\t31\n"
+
+
+@pytest.mark.parametrize("first, other", [("m", "w"), ("US", "HR")])
+def test_a_later_code_is_not_converted(first, other):
+    text = f"a 300 {first}\n" * MANY + f"z 1 {other}\n"
+    assert "--delimiter blanks reads labels" in error("quantile", "-c", 2, input=text, status=1)
+    assert largest(text, "-c", 2, "--delimiter", "blanks") == ("300", "")
+
+
+@pytest.mark.parametrize("number", ["0.00012278556823730469", "9.5e-05", ".25"])
+@pytest.mark.parametrize("column", [2, -2])
+@pytest.mark.parametrize("unit", ["seconds", "s"])
+def test_a_duration_is_any_number_and_its_unit(number, column, unit):
+    text = f"took 0.5 {unit}\ntook {number} {unit}\ntook 1.25 {unit}\n"
+    assert float(run("quantile", "-p", "min", "-c", column, input=text, check=0).out) == float(number)
+
+
+def test_a_rate_in_logfmt_keeps_its_base():
+    assert largest("a=1 x=8 Kbps\na=2 x=4000 B/s\n", "-c", "x", "--units")[0] == "32000"
 
 
 def test_a_later_unit_of_another_kind():
@@ -124,14 +157,15 @@ def test_options_that_make_the_word_a_label(first, other):
         assert run("topk", "-k", 1, "-c", column, "--show", shown, input=counts, check=0).out == f"0\t0\t{first}\t900\n"
     for column in (2, -2):
         assert run("quantile", "-p", 50, "-c", column, "--by", 3, input=table, check=0).out == f"{first}\t900\n{other}\t20\n"
-    assert "900" not in run("topk", "-k", 1, "-c", 2, "--show", 3, input=table).out
+    assert ("900" in run("topk", "-k", 1, "-c", 2, "--show", 3, input=table).out) == (first == "MA")  # codes may be shown anywhere
 
 
 def test_files_share_their_unit(tmp_path):
-    for unit in ("min", "h", "KB", "GB", "Mbps", "MBps"):
+    for unit in ("min", "h", "milliseconds", "s", "KB", "GB", "Mbps", "MBps"):
         (tmp_path / unit).write_text(f"a 8 {unit} x\nb 16 {unit} y\n")
     command = "quantile", "-q", "-p", "max", "-c", 2
     assert run(*command, "min", "h", cwd=tmp_path, check=0).out == "960\n"
+    assert run(*command, "milliseconds", "s", cwd=tmp_path, check=0).out == "16000\n"
     assert "--units" in error(*command, "KB", "GB", cwd=tmp_path, status=1)
     assert run(*command, "--units", "Mbps", "MBps", cwd=tmp_path, check=0).out == "128000000\n"
     assert run(*command, "--units", "KB", "Mbps", cwd=tmp_path, check=0).out == "2000000\n"

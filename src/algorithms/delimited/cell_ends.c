@@ -129,40 +129,50 @@ static int has_multiword_durations(const st_first_lines *lines, const st_dialect
 /* The words that follow the ranked numbers of the first lines, which may be their units, as in "900 ms". */
 typedef struct next_words {
     int numbers, words;   /* lines that have a nonzero ranked number, and those among them that have a word after it */
-    int first_line;       /* the first of the latter */
-    st_plain_field first; /* its word */
-    unsigned kinds;       /* the ST_UNIT_* that all words are */
-    int are_mixed;        /* the words are different units, or some cells are durations by themselves, as 900ms is */
+    int first_line;       /* the first line whose word is a unit */
+    st_plain_field first; /* that word */
+    int units;            /* the words that are units of a kind that the first is */
+    unsigned kinds;       /* the ST_UNIT_* that all those are */
+    int differ;           /* they are not all the same unit */
+    int are_clear;        /* some of them cannot be a label */
+    int has_durations;    /* some cells are durations by themselves, as 900ms is */
 } next_words;
 
 static next_words count_next_words(const st_first_lines *lines, const st_dialect *dialect) {
     const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = dialect->cells.decimal};
     next_words found = {.kinds = ST_UNIT_DURATION | ST_UNIT_SIZE | ST_UNIT_SYMBOL};
-    for (int at = dialect->has_header; at < lines->count && found.kinds != 0; at++) {
+    for (int at = dialect->has_header; at < lines->count && 2 * (found.words - found.units) < lines->count; at++) {
         const char *end = lines->text + lines->records[at].start + lines->records[at].length;
         st_plain_field cell;
         double value;
         uint32_t rest;
         if (!st_first_lines_ranked(dialect, lines, at, &cell) || cell.is_quoted || cell.length == 0) continue;
-        found.are_mixed |= st_duration_read(cell.text, cell.length, plain.decimal, 0, &value);
+        found.has_durations |= st_duration_read(cell.text, cell.length, plain.decimal, 0, &value);
         if (!st_is_digit(cell.text[cell.length - 1]) || st_cell_classify(&plain, &cell) != ST_LOOKS_NUMBER) continue;
         if (st_cell_read(&plain, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0) continue;
 
         const st_plain_field word = st_next_word(cell.text + cell.length, end);
         found.numbers++;
         if (word.length == 0) continue;
-        if (found.words++ == 0) found.first = word, found.first_line = at;
-        found.kinds &= st_units_shared_kinds(found.first, word);
-        found.are_mixed |= !st_units_are_equal(found.first, word);
+        found.words++;
+        const unsigned kinds = found.kinds & st_units_shared_kinds(found.units > 0 ? found.first : word, word);
+        if (kinds == 0) continue;
+        if (found.units++ == 0) found.first = word, found.first_line = at;
+        found.kinds = kinds;
+        found.differ |= !st_units_are_equal(found.first, word);
+        found.are_clear |= !st_may_be_label(word);
     }
     return found;
 }
 
-/* Whether the options make the word after the ranked number of line `at` a label: they group by it, or show it as for `uniq -c`. */
-static int is_label(const st_first_lines *lines, const st_dialect *dialect, int at) {
+/*
+ * Whether the options make the word after the ranked number of line `at` a label: they group by it, or show it as for `uniq -c`. If the
+ * words are ambiguous, they may show it beside any column.
+ */
+static int is_label(const st_first_lines *lines, const st_dialect *dialect, int at, int is_ambiguous) {
     const int64_t words = st_words_at(lines, at);
     const int64_t ranked = dialect->column < 0 ? words + dialect->column : dialect->column;
-    for (int i = ranked == 0 ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
+    for (int i = ranked == 0 || is_ambiguous ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
         if (dialect->columns[i] + (dialect->columns[i] < 0 ? words : 0) == ranked + 1) return 1;
     return 0;
 }
@@ -176,9 +186,11 @@ static int is_seconds_symbol(const char *word) {
 /* Whether the reader converts the durations of the next words as it does those of CSV cells, without an implied unit. */
 static int converts_durations(const st_delimited_options *options, const st_dialect *dialect, const next_words *found) {
     if ((found->kinds & ST_UNIT_DURATION) == 0) return 0;
-    if (options->cells == ST_CELLS_DURATIONS || options->cells == ST_CELLS_MILLI || is_seconds_symbol(dialect->next_unit)) return 1;
+    if (options->cells == ST_CELLS_DURATIONS || options->cells == ST_CELLS_MILLI) return 1;
+    if (found->differ && !found->are_clear && !found->has_durations && dialect->takes[ST_DIALECT_COLUMNS] != ST_TAKES_REST) return 0;
+    if (is_seconds_symbol(dialect->next_unit)) return 1;
     const int are_detected = options->cells == ST_CELLS_NUMBERS && options->unit == NULL;
-    return are_detected && (found->are_mixed || dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST);
+    return are_detected && (found->differ || found->has_durations || dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST);
 }
 
 /* If the words after the ranked numbers are their units, sets dialect->next_unit, and extends the cells over them (see unit_words.h). */
@@ -189,10 +201,14 @@ static void find_units(const st_delimited_options *options, const st_first_lines
     *takes = ST_TAKES_FIELD;
     const next_words found = count_next_words(lines, dialect);
     *takes = before;
-    if (found.kinds == 0 || 2 * found.words <= found.numbers) return;
+    /* A line such as "3 errors" among durations is an exception, but l beside s and m shows that all are labels. */
+    if (2 * found.units <= found.numbers || (found.units < found.words && !found.are_clear)) return;
 
     const int reads_sizes = options->cells == ST_CELLS_UNITS && (found.kinds & ST_UNIT_SIZE) != 0;
-    if (!reads_sizes && is_label(lines, dialect, found.first_line)) return;
+    const int is_seconds = !found.differ && st_unit_seconds(found.first) == 1;
+    const int is_ambiguous = options->cells == ST_CELLS_NUMBERS && !found.are_clear && !found.has_durations && !is_seconds;
+    if (is_ambiguous && options->delimiter == ST_DELIMITER_BLANKS) return;
+    if (!reads_sizes && is_label(lines, dialect, found.first_line, is_ambiguous)) return;
 
     if (options->unit != NULL && !reads_sizes)
         snprintf(dialect->next_unit, sizeof dialect->next_unit, "%s", options->unit);

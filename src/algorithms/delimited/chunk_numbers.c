@@ -224,10 +224,12 @@ static int read_with_unit(const st_text_chunk *chunk, const st_record_rules *rul
     const char *const stop = st_unit_end(rules->dialect, cell + *length, record + size);
     if (stop == cell + *length || *value == 0) return ST_CELL_NUMBER; /* zero is the same in every unit */
 
+    const double number = *value;
     *length = (size_t)(stop - cell);
     if (read_cell(rules, cell, *length, value, rest) == ST_CELL_NUMBER) return ST_CELL_NUMBER;
+    *value = number;
     *rest = 0;
-    return st_read_in_implied_unit(rules->dialect, cell, *length, value) ? ST_CELL_NUMBER : ST_CELL_OTHER_UNIT;
+    return st_convert_duration(rules->dialect, cell, *length, value) ? ST_CELL_NUMBER : ST_CELL_OTHER_UNIT;
 }
 
 int st_text_chunk_number(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char **cell, size_t *length,

@@ -48,6 +48,7 @@ static int add_list(st_log *log, const char *list) {
 
 /* Adds the fields that the options select to `log`. Returns 0 if they select any by position, or lack a field that is needed. */
 static int read_names(const st_delimited_options *options, st_log *log, int32_t *show_count) {
+    log->fields.reads_sizes = options->cells == ST_CELLS_UNITS;
     if (!add_list(log, options->show)) return 0;
     *show_count = log->fields.count;
     if (!add_list(log, options->by)) return 0;

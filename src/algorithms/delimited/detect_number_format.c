@@ -126,6 +126,11 @@ static int has_durations(const st_first_lines *lines, const st_dialect *dialect)
     return is_mixed && found > others && found >= numbers;
 }
 
+/* Whether the column's unit is a word beside its cells, so that a cell which has a unit is an exception; see unit_words.h. */
+static bool has_bare_cells(const st_dialect *dialect) {
+    return dialect->is_unit_implied && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_UNIT;
+}
+
 /* Counts the separators and units in the records below the header. Sets dialect->cells.measure, if unset, to the first ranked unit. */
 OWN_FRAME format_counts count_formats(const st_first_lines *lines, st_dialect *dialect) {
     format_counts found = {0};
@@ -144,7 +149,7 @@ OWN_FRAME format_counts count_formats(const st_first_lines *lines, st_dialect *d
             if (length == 0) measure = 0;
             if (length > 0 && (measure != 0 || bare[0] == '-' || bare[0] == '+')) field = (st_plain_field){.text = bare, .length = length};
             count_separators(&field, is_own, &found);
-            if (is_own && dialect->cells.measure == 0) dialect->cells.measure = measure;
+            if (is_own && dialect->cells.measure == 0 && !has_bare_cells(dialect)) dialect->cells.measure = measure;
             found.own_mixed += is_own && measure != 0 && measure != dialect->cells.measure;
             found.own_bare += is_own && length > 0 && measure == 0 && strpbrk(bare, "123456789") != NULL;
         }
@@ -263,7 +268,8 @@ void st_number_marks_find(const st_delimited_options *options, const st_first_li
     if (options->cells == ST_CELLS_DATES && cells->day == ST_DAY_AUTO) cells->day = find_day_order(lines, dialect);
     if (options->cells == ST_CELLS_DATES) describe_dates(options, lines, dialect);
     if (options->unit != NULL) cells->measure = st_measure_number(options->unit);
-    if (options->cells == ST_CELLS_NUMBERS && cells->measure == 0 && has_durations(lines, dialect)) cells->cells = ST_CELLS_DURATIONS;
+    if (options->cells == ST_CELLS_NUMBERS && cells->measure == 0 && !has_bare_cells(dialect) && has_durations(lines, dialect))
+        cells->cells = ST_CELLS_DURATIONS;
     if (cells->cells == ST_CELLS_DURATIONS) {
         describe_durations(lines, dialect);
         return;

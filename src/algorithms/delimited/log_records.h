@@ -19,6 +19,7 @@ typedef uint64_t st_log_set;
 /* The fields to pick out. A nested key's name is its path, joined by dots: http.route. */
 typedef struct st_log_fields {
     int count;
+    bool reads_sizes; /* with ST_CELLS_UNITS */
     st_log_set by_length[ST_LOG_MAX_NAME + 1];
     char names[ST_LOG_MAX_FIELDS][ST_LOG_MAX_NAME + 1];
 } st_log_fields;

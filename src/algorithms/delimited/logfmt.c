@@ -45,13 +45,14 @@ static const char *read_value(const char *at, const char *end, st_log_value *val
 }
 
 /* Extends a bare number over the unit that follows it as a separate word: took=30 ms. */
-static void take_unit(st_log_value *value) {
+static void take_unit(st_log_value *value, bool reads_sizes) {
     const char *const stop = value->text + value->length;
     if (value->kind != ST_LOG_BARE || *stop != ' ' || stop[-1] < '0' || stop[-1] > '9') return;
     st_plain_field word = {.text = stop + 1};
     while (!is_space(word.text[word.length]) && word.text[word.length] != '=') word.length++;
-    /* A bare number of bytes or bits is a size already, and can be read without ST_CELLS_UNITS. */
-    const int is_unit = word.text[word.length] != '=' && (st_unit_seconds(word) != 0 || st_unit_bytes(word) > 1);
+    /* Without ST_CELLS_UNITS, a number of bytes or bits can still be read as it is. */
+    const double least_bytes = reads_sizes ? 0 : 1;
+    const int is_unit = word.text[word.length] != '=' && (st_unit_seconds(word) != 0 || st_unit_bytes(word) > least_bytes);
     if (is_unit) value->length += 1 + (uint32_t)word.length;
 }
 
@@ -68,7 +69,7 @@ int st_logfmt_line_read(const st_log_fields *fields, const char *at, const char 
             at = *key == '"' ? st_log_read_string(key, end, &value) : key;
         } else if ((at = read_value(at + 1, end, &value)) != NULL) {
             const st_log_set named = st_log_fields_named(fields, key, length);
-            if (named != 0) take_unit(&value);
+            if (named != 0) take_unit(&value, fields->reads_sizes);
             st_log_store(values, named, value);
             if (keys != NULL) st_log_keys_add(keys, key, length);
             pairs++;

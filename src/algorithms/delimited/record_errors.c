@@ -74,7 +74,13 @@ static int is_ellipsis(const char *cell, size_t length) {
 /* Returns advice for a number whose next word cannot be converted to dialect->next_unit. It completes the message: "CELL" ... */
 static const char *advise_on_next_word(const st_dialect *dialect, const char *cell, size_t length) {
     const st_plain_field number = st_next_word(cell, cell + length);
-    const unsigned kinds = st_units_shared_kinds(st_next_word(number.text + number.length, cell + length), st_next_unit(dialect));
+    const st_plain_field word = st_next_word(number.text + number.length, cell + length), first = st_next_unit(dialect);
+    const unsigned kinds = st_units_shared_kinds(word, first);
+    const bool may_be_labels = st_may_be_label(word) && st_may_be_label(first) && dialect->cells.cells == ST_CELLS_NUMBERS;
+    if (may_be_labels && (kinds & ST_UNIT_DURATION) != 0 && dialect->cells.measure != 'm')
+        return "ends in a unit of time or in a label; --m-suffix minutes reads durations, and --delimiter blanks reads labels";
+    if (may_be_labels && (kinds & ST_UNIT_SIZE) != 0)
+        return "ends in a unit or in a label; --units compares sizes by value, and --delimiter blanks reads labels";
     if ((kinds & ST_UNIT_SIZE) != 0 && dialect->cells.cells != ST_CELLS_UNITS)
         return "has another unit than the first size; --units compares sizes by value";
     return "is in a different unit than the other cells; convert them to one unit";

@@ -82,6 +82,8 @@ static int may_be_code(st_plain_field unit) {
     return unit.length == 1 || (unit.length == 2 && is_capital(unit.text[0]) && is_capital(unit.text[1]));
 }
 
+int st_may_be_label(st_plain_field unit) { return unit.length == 1 || (may_be_code(unit) && st_unit_bytes(unit) == 0); }
+
 const char *st_unit_end(const st_dialect *dialect, const char *stop, const char *end) {
     const st_plain_field word = st_next_word(stop, end), first = st_next_unit(dialect);
     if (!st_is_digit(stop[-1]) || word.length == 0) return stop;
@@ -93,15 +95,23 @@ const char *st_unit_end(const st_dialect *dialect, const char *stop, const char 
     return word.text + word.length;
 }
 
-int st_read_in_implied_unit(const st_dialect *dialect, const char *cell, size_t length, double *value) {
-    const double seconds = st_unit_seconds(st_next_unit(dialect));
-    if (!dialect->is_unit_implied || seconds == 0 || dialect->cells.measure == 'm') return 0; /* the options say that m is meters */
+int st_convert_duration(const st_dialect *dialect, const char *cell, size_t length, double *value) {
+    const st_plain_field number = st_next_word(cell, cell + length), word = st_next_word(number.text + number.length, cell + length);
+    const bool is_in_seconds = dialect->cells.cells == ST_CELLS_DURATIONS;
+    const st_plain_field unit = is_in_seconds ? (st_plain_field){.text = "s", .length = 1} : st_next_unit(dialect);
+    const double from = st_unit_seconds(word), to = st_unit_seconds(unit);
+    if (from == 0 || to == 0 || (!is_in_seconds && dialect->cells.cells != ST_CELLS_NUMBERS)) return 0;
+    if (dialect->cells.measure == 'm') return 0; /* the options say that m is meters */
+    if (dialect->is_unit_implied && st_may_be_label(word) && st_may_be_label(unit)) return 0;
 
-    /* A power of ten is applied while parsing, which rounds only once. */
+    /* A power of ten is applied while parsing, which rounds only once. That parser takes no exponent, and at most 19 digits. */
     int scale = 0;
-    const int is_scaled = st_duration_scale(dialect->next_unit, &scale);
-    if (!st_duration_read(cell, length, dialect->cells.decimal, scale, value)) return 0;
-    if (!is_scaled) *value /= seconds;
+    double parsed;
+    const int is_scaled = st_duration_scale(unit.text, &scale);
+    if (st_duration_read(cell, length, dialect->cells.decimal, scale, &parsed))
+        *value = is_scaled ? parsed : parsed / to;
+    else
+        *value *= from / to;
     return 1;
 }
 

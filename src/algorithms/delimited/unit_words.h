@@ -36,6 +36,9 @@ unsigned st_units_shared_kinds(st_plain_field word, st_plain_field other);
 /* Whether two words are the same unit, as sec and seconds are. */
 int st_units_are_equal(st_plain_field word, st_plain_field other);
 
+/* Whether a unit may as well be a label: a letter, such as m for male, or two capitals that are no size, such as US. */
+int st_may_be_label(st_plain_field unit);
+
 static inline st_plain_field st_next_unit(const st_dialect *dialect) {
     return (st_plain_field){.text = dialect->next_unit, .length = strlen(dialect->next_unit)};
 }
@@ -43,8 +46,11 @@ static inline st_plain_field st_next_unit(const st_dialect *dialect) {
 /* Returns the end of the cell of a ranked word that ends at `stop`, in a record that ends at `end`. That is `stop`, or its unit's end. */
 const char *st_unit_end(const st_dialect *dialect, const char *stop, const char *end);
 
-/* Parses a duration, and converts it to the implied unit. Returns 0 unless both are durations. */
-int st_read_in_implied_unit(const st_dialect *dialect, const char *cell, size_t length, double *value);
+/*
+ * Converts a cell of a number and a unit of time to the unit of its column. *value must be the number. Returns 0 if the column has no
+ * durations, or if the cell's unit and the implied one may both be labels.
+ */
+int st_convert_duration(const st_dialect *dialect, const char *cell, size_t length, double *value);
 
 /* Whether a word may name a time zone other than UTC. */
 int st_is_zone(const st_plain_field *word);
