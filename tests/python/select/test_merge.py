@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """merge: selections of a row's parts, in any number, order and layout, give the bits of one selection of the whole."""
 import array
+import collections
 import math
+import types
 
 import numpy
 import pytest
@@ -136,6 +138,7 @@ def test_a_result_with_replaced_indices_remembers_its_order():
     assert st.merge([st.topk([1.0], 1), st.topk([9.0], 1)._replace(indices=numpy.array([1]))], 1).indices.tolist() == [1]
 
 
-def test_a_dict_is_no_list_of_offsets():
+@pytest.mark.parametrize("mapping", [dict, collections.UserDict, types.MappingProxyType])
+def test_a_dict_is_no_list_of_offsets(mapping):
     with pytest.raises(TypeError, match="offsets: is a dict"):
-        st.merge([(X, PLACES), (X, PLACES)], 1, offsets={0: 0, 1: 3})
+        st.merge([(X, PLACES), (X, PLACES)], 1, offsets=mapping({0: 0, 1: 3}))

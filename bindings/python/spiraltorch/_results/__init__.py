@@ -15,9 +15,9 @@ def pair_type(name: str, fields: str, document: str) -> type:
     replace_fields = members["_replace"]
 
     def replace(self: tuple[object, ...], /, **changes: object) -> object:
-        """Return a copy with some fields replaced. It remembers the order, unless it has other values, such as negated distances."""
+        """Return a copy with some fields replaced. It remembers the order, unless it has other values that show their own."""
         changed = replace_fields(self, **changes)
-        if changed[0] is self[0]:
+        if changed[0] is self[0] or getattr(self[0], "shape", ())[-1:] == (1,):
             vars(changed).update({mark: True for mark in ("_ascends", "_has_nan_last") if getattr(self, mark)})
         return changed
 

@@ -403,6 +403,18 @@ static int are_plain_pairs(st_py_state *state, PyObject *pairs) {
     return is_plain;
 }
 
+/* Iterating over a mapping would give its keys. */
+static int refuse_mapping(PyObject *offsets) {
+    if (offsets == Py_None || PyList_Check(offsets) || PyTuple_Check(offsets)) return 0;
+    PyObject *module = PyImport_ImportModule("collections.abc");
+    PyObject *mapping = module != nullptr ? PyObject_GetAttrString(module, "Mapping") : nullptr;
+    const int is_mapping = mapping != nullptr ? PyObject_IsInstance(offsets, mapping) : -1;
+    Py_XDECREF(mapping);
+    Py_XDECREF(module);
+    if (is_mapping > 0) PyErr_SetString(PyExc_TypeError, "offsets: is a dict; give a list, in the order of the parts");
+    return is_mapping == 0 ? 0 : -1;
+}
+
 PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     static char *names[] = {"parts", "k", "largest", "sorted", "nan", "offsets", NULL};
     st_py_state *state = st_py_state_of(module);
@@ -417,7 +429,7 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     if (st_py_read_integer(k, "k", &made.request.k) < 0 || st_py_read_nan_choice(nan, &made.request.nan_rule, &made.omits_nan) < 0)
         return NULL;
     if (made.request.k < 0) return PyErr_Format(PyExc_ValueError, "k: %lld is negative", (long long)made.request.k);
-    if (PyDict_Check(offsets)) return PyErr_Format(PyExc_TypeError, "offsets: is a dict; give a list, in the order of the parts");
+    if (refuse_mapping(offsets) < 0) return NULL;
     made.request.descending = is_largest;
     made.request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
     PyObject *pairs = PySequence_List(given);
