@@ -40,10 +40,15 @@ _OWN_REFERENCES = 2  # to an attribute that is passed to getrefcount
 _DTYPES_BY_CODE = {each._code: each for each in DTYPES.values()}
 
 
+def _step_of(total: int) -> int:
+    """Return the distance between samples. It shares no factor with the number of elements, so they visit all columns in turn."""
+    return next(step for step in itertools.count(total // _SAMPLE_SIZE | 1, 2) if math.gcd(total, step) == 1)
+
+
 def _sample_on_gpu(x: _engine.Value) -> Tensor:
-    """Return a copy of evenly spaced elements. The step is odd, so that they seldom lie in one column."""
+    """Return a copy of evenly spaced elements."""
     elements = views.distinct(x._share()).reshape(-1)
-    return elements[::len(elements) // _SAMPLE_SIZE | 1].clone()
+    return elements[::_step_of(len(elements))].clone()
 
 
 def _items_of(kept: object, samples_gpus: bool, depth: int = 0) -> Iterator[object]:
@@ -61,7 +66,7 @@ def _items_of(kept: object, samples_gpus: bool, depth: int = 0) -> Iterator[obje
     elif kept is None or isinstance(kept, (dtype, slice, range)):
         yield repr(kept)
     elif depth < _MAX_DEPTH and isinstance(kept, (numpy.ndarray, numpy.generic)):
-        yield from _items_of(kept.flat[::kept.size // _SAMPLE_SIZE | 1].tolist(), samples_gpus, depth + 1)
+        yield from _items_of(kept.flat[::_step_of(kept.size)].tolist(), samples_gpus, depth + 1)
     elif depth < _MAX_DEPTH and isinstance(kept, (tuple, list, dict)):
         yield len(kept)
         for each in itertools.islice(kept.values() if isinstance(kept, dict) else kept, 0, None, len(kept) // _SAMPLE_SIZE | 1):

@@ -32,7 +32,16 @@ static void copy_every(const char *elements, const st_view *view, size_t size, i
     }
 }
 
-/* Returns (dtype, bytes) for about `wanted` evenly spaced elements on the CPU. The step is odd, so that they seldom lie in one column. */
+static int64_t gcd(int64_t a, int64_t b) { return b == 0 ? a : gcd(b, a % b); }
+
+/* A step that shares no factor with the number of elements visits all columns in turn. */
+static int64_t step_of(int64_t total, int64_t wanted) {
+    int64_t step = total / wanted | 1;
+    while (gcd(total, step) > 1) step += 2;
+    return step;
+}
+
+/* Returns (dtype, bytes) for about `wanted` evenly spaced elements on the CPU. */
 static PyObject *sample_of(st_py_state *state, const st_value *value, int64_t wanted) {
     st_dtype dtype;
     void *elements;
@@ -40,7 +49,7 @@ static PyObject *sample_of(st_py_state *state, const st_value *value, int64_t wa
     if (st_py_check(state, st_value_view(value, &dtype, &elements, &view)) < 0) return NULL;
     int64_t total = 1;
     for (int32_t axis = 0; axis < view.dimensions; axis++) total *= view.extents[axis];
-    const int64_t step = total / wanted | 1, count = (total + step - 1) / step, size = st_tensor_dtype_size(dtype);
+    const int64_t step = step_of(total, wanted), count = (total + step - 1) / step, size = st_tensor_dtype_size(dtype);
 
     PyObject *bytes = PyBytes_FromStringAndSize(NULL, (Py_ssize_t)(count * size));
     if (bytes != NULL && count > 0) copy_every(elements, &view, (size_t)size, step, count, PyBytes_AsString(bytes));
