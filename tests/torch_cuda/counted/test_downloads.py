@@ -90,4 +90,11 @@ def test_operators_say_that_they_do_not_take_it(x):
 @pytest.mark.parametrize("name", ["lengths", "weights"])
 def test_the_advice_names_the_argument_to_download(x, name):
     with pytest.raises(st.Error, match=rf"{name}: is on cuda:0.* such as {name}\.cpu\(\)"):
-        st.median(x, 1, **{name: x if name == "weights" else x[:, 0].int()})
+        st.median(x.cpu() if name == "weights" else x, 1, **{name: x if name == "weights" else x[:, 0].int()})
+
+
+@pytest.mark.parametrize("options", [{}, {"dim": 0}, {"by": [0, 0, 1, 1]}], ids=["all", "axis", "groups"])
+def test_the_error_for_weights_names_both_copies(torch, options):
+    x = torch.ones(4, device="cuda")
+    with pytest.raises(st.Error, match="both x and weights"):
+        st.median(x, weights=x, **options)

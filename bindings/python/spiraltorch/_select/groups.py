@@ -19,7 +19,7 @@ from .group_operations import Groups, Operation, Quantiles, Rank, Reduction
 from .keys import Keys
 from .robust import either, integer_of
 from .rows import axes_of
-from .weighted import WeightedQuantiles
+from .weighted import WeightedQuantiles, refuse_gpu_arrays
 
 _RANK_BITS = 48
 _MAX_COPIED = 1 << 14  # rows, as in open_columns of src/select/grouping.c
@@ -225,6 +225,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, nan: Any = 
              keepdims: Any = ..., offsets: Any = None, by: Any = None, **options: Any) -> Any:
     dim = either(dim, None, axis, ("dim", "axis"))
     options["keepdim"] = either(keepdim, False, keepdims, ("keepdim", "keepdims"))
+    refuse_gpu_arrays(x, options.get("weights"))
     if by is not None and options.get("weights") is not None:
         return _run(WeightedQuantiles(q, method, nan, options.pop("weights")), x, dim, offsets, by, options)
     return _run(Quantiles(q, "linear" if method is None else method, nan), x, dim, offsets, by, options)

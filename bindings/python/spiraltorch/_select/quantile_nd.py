@@ -80,6 +80,7 @@ def quantile(x: Any, q: Any, dim: Any = None, *, method: Any = None, keepdim: An
              axis: Any = ..., keepdims: Any = ..., weights: Any = None, lengths: Any = None, offsets: None = None, by: None = None) -> Any:
     """The fallback of spiraltorch.quantile, which has already validated all arguments except x, the axes, weights and lengths."""
     named, keepdim = dim if axis is ... else axis, bool(keepdim if keepdims is ... else keepdims)
+    weighted.refuse_gpu_arrays(x, weights)
     if weights is None:
         data, method = read_reduced(x, named is None and lengths is None and not keepdim, dim=named), method or "linear"
     else:

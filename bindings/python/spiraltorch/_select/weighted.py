@@ -7,6 +7,7 @@ from typing import Any
 import numpy as np
 
 from .. import _engine
+from .._core.downloads import is_foreign_gpu_array
 from .._core.placement import on_host
 from .._inputs.adapter import as_vector, read
 from .._inputs.base import Input
@@ -14,6 +15,15 @@ from .._inputs.columns import Column
 from .._inputs.labels import check_labels
 from .._inputs.plain import tensor_library
 from .group_operations import Groups, Quantiles, Results
+
+
+def refuse_gpu_arrays(x: Any, weights: Any) -> None:
+    """Raise one error for both arguments. That of either would advise a copy, which then fails for the other."""
+    if weights is not None and is_foreign_gpu_array(x) and is_foreign_gpu_array(weights):
+        error = _engine.Error("weights: weighted quantiles run only on the CPU; give host copies of both x and weights, such as "
+                              ".cpu() of torch, or .get() of CuPy")
+        error.status, error.message = "ST_E_DEVICE", error.args[0]
+        raise error
 
 
 def read_weights(data: Input, weights: Any, named: Any, axes: tuple[int, ...]) -> Any:
