@@ -12,7 +12,7 @@ endif()
 
 block()
     set(CMAKE_TRY_COMPILE_TARGET_TYPE STATIC_LIBRARY)
-    try_compile(is_supported SOURCES "${CMAKE_CURRENT_LIST_DIR}/compiler_probe.c" COMPILE_DEFINITIONS -std=gnu23 NO_CACHE)
+    try_compile(is_supported SOURCES "${CMAKE_CURRENT_LIST_DIR}/compiler_probe.c" COMPILE_DEFINITIONS -std=gnu23 -w NO_CACHE)
     if(NOT is_supported)
         # CMake does not wrap an indented line, so the commands can be pasted.
         message(FATAL_ERROR "${compiler} is too old: set CC to GCC 16, Clang 22 or a current Xcode's Clang, and run cmake with --fresh, "

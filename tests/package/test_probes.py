@@ -54,7 +54,7 @@ def test_a_library_counts_only_if_it_compiles_and_links(tmp_path):
 
 
 @pytest.mark.parametrize(("macros", "is_refused"), [
-    ("-D__GNUC__=15", True), ("-D__GNUC__=16", False),
+    ("-D__GNUC__=15", True), ("-D__GNUC__=16", False), ("-D__GNUC__=16 -Werror -DTWICE=1 -DTWICE=2", False),
     ("-D__clang__ -D__clang_major__=21", True), ("-D__clang__ -D__clang_major__=22", False),
     ("-D__clang__ -D__clang_major__=17 -D__apple_build_version__", False),
     ("-D__clang__ -D__clang_major__=16 -D__apple_build_version__ -Dconstexpr=unknown", True)])
