@@ -149,7 +149,7 @@ static void cache(st_arena *arena, st_chunk *chunk, bool is_touched) {
     unlink_chunk(&arena->busy, chunk);
     link_chunk(idle_list_of(arena, chunk), chunk);
     if (chunk->is_untouched) { /* these take only addresses, so there is room for steps of varying sizes */
-        evict_down_to(arena, &arena->untouched, arena->peak > SIZE_MAX / 4 ? SIZE_MAX / 4 : 3 * arena->peak);
+        evict_down_to(arena, &arena->untouched, arena->peak > SIZE_MAX / 12 ? SIZE_MAX / 4 : 3 * arena->peak);
         return;
     }
     if (chunk->size > cache_limit(arena)) evict(arena, chunk); /* instead of all others first */

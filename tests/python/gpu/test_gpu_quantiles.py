@@ -135,6 +135,7 @@ def test_each_family_counts_nans_while_it_selects(device, use_rules, family, len
     before = counts()
     paths = st._engine.trace(lambda: there.nanmedian(1))["paths"]
     assert ("gpu_filter/quantile" in paths or "held_row" in paths) == ("shared" in family)
+    assert "held_row" not in paths or (length <= 16384 and "use_2ce: 1" not in family)
     assert ("gpu_filter/shared_sample" in paths) == (family == "mk: shared; use_2ce: 1")
     assert ((counts() - before).dispatches > 10) == (family == "mk: radix; use_2ce: 1")
     for median in (st.Tensor.median, st.Tensor.nanmedian):

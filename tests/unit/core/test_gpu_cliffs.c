@@ -62,8 +62,9 @@ static int is_known_step(const point *before, const point *after) {
     /* The filter sorts its window in shared memory, so it ends at k = 5,792 with 48 KiB, and at 2,048 with 16. Radix select follows. */
     if (before->has_filter != after->has_filter) return 1;
     /* A team has at least k threads, and doubles. */
-    const int64_t k = before->request.k;
-    const int crosses_power = after->request.k > k && __builtin_clzll((uint64_t)k - 1) > __builtin_clzll((uint64_t)after->request.k - 1);
+    int64_t team = 1;
+    while (team < before->request.k) team *= 2;
+    const int crosses_power = after->request.k > team;
     if (crosses_power && st_runs_method(&after->request, &after->choice, "team_row")) return after->ns < 2.2 * before->ns;
     /* A row, or its k, outgrows the registers of a team or a workgroup. */
     static const char *const in_registers[] = {"team_row", "held_row"};

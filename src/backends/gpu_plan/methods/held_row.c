@@ -2,7 +2,7 @@
 /* held_row.c - a workgroup holds a row in its registers, and writes its first ranks in the order of their indices, or a few sorted ones. */
 #include "gpu_plan/methods/methods.h"
 
-enum { PER_GROUP = 4000, PER_THREAD = 450, PER_ELEMENT = 18, PER_OUTPUT = 20, BARRIERS = 14 };
+enum { PER_GROUP = 4000, PER_THREAD = 450, PER_ELEMENT = 18, PER_OUTPUT = 20, BARRIERS = 17 }; /* of two digits */
 
 enum {
     SHARED_BYTES = 14 << 10, /* for any k and the largest workgroup */
@@ -63,7 +63,7 @@ static double estimate(const st_gpu_call *call) {
     st_gpu_effort effort = st_gpu_for_each_row(call);
     effort.instructions = PER_GROUP + effort.threads * PER_THREAD + cols * PER_ELEMENT + width * PER_OUTPUT;
     effort.barriers = BARRIERS;
-    if (has_few_ranks(call->request) && width > 2) effort.instructions *= 2;
+    if (has_few_ranks(call->request) && width > 2) effort.instructions *= 2; /* one selection finds two ranks */
     return st_gpu_effort_ns(call->caps, &effort);
 }
 

@@ -4,7 +4,7 @@
  *
  * The elements of a value on a GPU have a block of host memory, like those of any other value. Views, gradients and ownership are all
  * expressed in host addresses, so they need no second implementation. The block's header points to its mirror: a device buffer, and a note
- * of which of the two copies is current. Pages of the block are touched only if the elements are downloaded (reserved_pages.h).
+ * of which of the two copies is current. On Linux, its pages are touched only if the elements are downloaded (reserved_pages.h).
  *
  *                          host      device
  *     no mirror            current   -          a new block, or the result of a host fallback
