@@ -68,6 +68,26 @@ static void run_quantiles(st_context *context, const st_quantile_request *reques
     st_memory_destroy(scratch);
 }
 
+/* A further quantile starts a small group, which must not shrink the scratch of the first. */
+static void test_scratch_serves_the_largest_group(void **) {
+    enum { MANY_ROWS = 100, LENGTH = 20011 };
+    double q[ST_GPU_MAX_WINDOWS + 1];
+    uint64_t scratch_bytes[2];
+    st_context *context = open_usual();
+    open_with_low_reach(context);
+    for (int i = 0; i <= ST_GPU_MAX_WINDOWS; i++) q[i] = (i + 0.3) / (ST_GPU_MAX_WINDOWS + 1);
+    for (int more = 0; more < 2; more++) {
+        st_quantile_request request;
+        st_gpu_prepared *prepared;
+        st_quantile_request_init(&request, MANY_ROWS, LENGTH, ST_GPU_MAX_WINDOWS + more);
+        request.device = device;
+        assert_fine(st_gpu_prepare_quantiles(context, &request, q, &prepared, &scratch_bytes[more]));
+        st_gpu_prepared_destroy(prepared);
+    }
+    assert_true(scratch_bytes[1] >= scratch_bytes[0]);
+    st_context_destroy(context);
+}
+
 /* Too many for one group, and the row's sort would need 16 bytes for each element. The last group needs less memory than the first. */
 static void test_quantiles_run_in_groups_if_a_sort_does_not_fit(void **state) {
     (void)state;
@@ -165,6 +185,7 @@ static void test_a_family_has_the_kernels_of_its_self_checks(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_strided_rows_take_one_program),
                                        cmocka_unit_test_setup_teardown(test_strided_rows_take_one_program, begin_hip, end_hip),
+                                       cmocka_unit_test(test_scratch_serves_the_largest_group),
                                        cmocka_unit_test(test_quantiles_run_in_groups_if_a_sort_does_not_fit),
                                        cmocka_unit_test(test_the_self_check_runs_the_kernels_with_64_bit_offsets),
                                        cmocka_unit_test(test_a_family_has_the_kernels_of_its_self_checks)};

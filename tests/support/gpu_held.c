@@ -40,15 +40,34 @@ static void fill_with_near_ties(size_t size, int64_t cols, char *row) {
     }
 }
 
+/*
+ * Words of 32 bits. Columns 1 to k - 1 win, and column k follows at nearly a power of two, which is the greatest distance that team_row
+ * can hold. All others are beyond it.
+ */
+static void fill_with_a_distant_last(const st_rank_request *request, uint32_t *row) {
+    enum { GREATEST = 0x7f000000 }; /* is finite as a float */
+    const uint32_t distance = (1U << st_random_between(&generator, 27, 30)) - 2;
+    for (int64_t col = 0; col < request->cols; col++) {
+        uint32_t bits = (uint32_t)st_random_between(&generator, distance + 1024, GREATEST - 1);
+        if (col >= 1 && col <= request->k) bits = col < request->k ? 1 : 1 + distance;
+        row[col] = request->kind == ST_TOPK ? GREATEST - bits : bits;
+    }
+}
+
 static void fill_rows(const st_rank_request *request, void *input) {
     static uint64_t row[4096];
     const size_t size = (size_t)st_dtype_size(request->dtype);
     for (int64_t i = 0; i < request->rows; i++) {
         const int kind = (int)st_random_below(&generator, ST_ROW_RUN_OF_TIES);
-        if (kind == ST_ROW_MISLEADING || i % 3 == 0)
+        uint32_t words[4096];
+        if (size == sizeof words[0] && i % 10 == 1) {
+            fill_with_a_distant_last(request, words);
+            memcpy(row, words, (size_t)request->cols * size);
+        } else if (kind == ST_ROW_MISLEADING || i % 3 == 0) {
             fill_with_near_ties(size, request->cols, (char *)row);
-        else
+        } else {
             st_fill_row(&generator, request, kind, row);
+        }
         for (int64_t col = 0; col < request->cols; col++)
             memcpy((char *)input + (size_t)(i * request->row_stride + col * request->col_stride) * size, (char *)row + (size_t)col * size,
                    size);

@@ -153,18 +153,24 @@ static void test_a_program_runs(void **state) {
     st_wgpu_device_close(device);
 }
 
-/* More kernels than the cache holds: all run, whichever had to go. */
+/* More kernels than the cache holds: all run, whichever had to go. One that is kept stays. */
 static void test_the_cache_is_bounded(void **state) {
     (void)state;
     st_wgpu_device *device = opened_device(NULL);
     st_wgpu_counts counts;
     int right;
+    const st_gpu_variant oldest = {.kernel = &kernels[ADDING], .workgroup = 64, .bits = 2 * ST_GPU_MAX_KERNELS};
+    st_gpu_compiled *kept;
+    assert_fine(st_gpu_kernel_take(&device->kernels, &oldest, true, &kept));
     for (uint32_t bits = 0; bits < ST_GPU_MAX_KERNELS + 40; bits++) {
         assert_fine(add(device, bits, 1, &right));
         assert_true(right);
     }
+    const uint64_t compilations = device->kernels.compilations;
+    assert_fine(st_gpu_kernel_take(&device->kernels, &oldest, true, &kept));
+    assert_int_equal(device->kernels.compilations, compilations);
     st_wgpu_device_counts(device, &counts);
-    assert_in_range(counts.pipelines, ST_GPU_MAX_KERNELS, ST_GPU_MAX_KERNELS + 1); /* and that of the receipts */
+    assert_in_range(counts.pipelines, ST_GPU_MAX_KERNELS + 1, ST_GPU_MAX_KERNELS + 2); /* the kept one, and that of the receipts */
     st_wgpu_device_close(device);
 }
 

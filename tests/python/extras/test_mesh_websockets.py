@@ -67,6 +67,12 @@ def test_other_origins_are_rejected_on_the_loopback_too(listen, origin):
         agent.step()
 
 
+@pytest.mark.parametrize("listed", [SITE.upper(), "https://Site.Example:443"])
+def test_an_origin_may_be_listed_in_any_case(listed):
+    with Agent({"w": numpy.ones(3)}, 5, ANY, origins=[listed], key=False) as agent, dial(agent) as socket:
+        assert greet(agent, socket)
+
+
 def test_only_a_token_in_the_first_frame_counts(listen, tmp_path):
     token = make_token(tmp_path / "tokens", "a tab")
     agent, digest = listen(tokens=tmp_path / "tokens"), (tmp_path / "tokens").read_text().split()[0]

@@ -289,6 +289,28 @@ static void test_taking_back_restores_a_large_statistic(void **state) {
     assert_true(net.sites[0].variance[0] == 0.5);
 }
 
+/* Without take_back, such a link would only be suspended. */
+static void test_taking_back_while_a_request_is_open(void **state) {
+    void *data[4];
+    (void)state;
+    reset(0, 2);
+    for (int i = 0; i < 2; i++) {
+        net.sites[i].variance[0] = 1 + 4 * i;
+        start(i, (st_sharing_options){.takes_back = i == 1});
+    }
+    settle();
+    site *asker = &net.sites[1];
+    assert_near(asker->variance[0], 3, 1e-6);
+    list_data(asker, data);
+    net.is_draining = 0;
+    CHECK(st_agent_begin_step(asker->agent, data, 0, net.now));
+    CHECK(transmit(asker->agent));
+    assert_true(st_link_find(asker->agent, 0)->awaits);
+    CHECK(st_agent_drop(asker->agent, 0, 1));
+    CHECK(st_agent_end_step(asker->agent, data));
+    assert_true(asker->variance[0] == 5);
+}
+
 static void test_version_1_gets_all_arrays_in_order(void **state) {
     (void)state;
     for (int old = 0; old < 2; old++) {
@@ -368,6 +390,7 @@ int main(void) {
         cmocka_unit_test(test_an_array_that_is_unfrozen_spreads),
         cmocka_unit_test(test_a_restarted_agent_adopts_a_trained_model),
         cmocka_unit_test(test_taking_back_restores_a_large_statistic),
+        cmocka_unit_test(test_taking_back_while_a_request_is_open),
         cmocka_unit_test(test_version_1_gets_all_arrays_in_order),
         cmocka_unit_test(test_misuse_changes_nothing),
         cmocka_unit_test(test_any_allocation_may_fail),
