@@ -27,6 +27,7 @@ def largest(text, *options):
         (ALIGNED.format("ms", "s"), ["-c", "x"], "2", "seconds"),
         ("a 900 s x\nb 2 h y\n", ["-c", 2, "--m-suffix", "minutes"], "7200", "seconds"),
         ("a 900 ms\nb 2 s\nc 300 ms\nd 1 errors\n", ["-c", 2], "2", "seconds"),
+        ("a 9 h\nb 2 d\nc 3 h\nd 1 errors\n", ["-c", 2, "--m-suffix", "minutes"], "172800", "seconds"),
         ("d 1 errors\na 3 days x\nb 2 weeks x\nc 5 days x\n", ["-c", 2], "1209600", "seconds"),
         ("a 0 ms x\n" + "b 30 sec x\n" * MANY + "z 1 min x\n", ["-c", 2], "60", "sec"),
         ("a 9 min\nb 2 min\nc 1 h late\n", ["-c", 2], "3600", "seconds"),
@@ -34,7 +35,7 @@ def largest(text, *options):
         ("a 900 min x\n" * MANY + "b 2 days y\n", ["-c", 2], "2880", "min"),
         ("a 9 msec x\n" * MANY + "b 0.3 s y\n", ["-c", 2], "300", "msec"),
     ],
-    ids=range(12),
+    ids=range(13),
 )
 def test_durations_are_converted(text, options, wanted, unit):
     value, notes = largest(text, *options)
@@ -72,14 +73,24 @@ def test_other_units_must_be_converted(first, other, count):
         assert f'line {count + 1}, field 2: "2 {other}" is in a different unit' in message
 
 
-@pytest.mark.parametrize("first, other, option", [("w", "m", "--m-suffix"), ("s", "m", "--m-suffix"), ("B", "E", "--units")])
+@pytest.mark.parametrize("first, other, option", [("w", "m", "--m-suffix"), ("s", "m", "--m-suffix"), ("B", "E", "--units"), ("MA", "GA", "convert")])
 @pytest.mark.parametrize("header", ["", "name age code\n"])
 def test_letters_may_be_units_or_labels(first, other, option, header):
     text = f"{header}ann 52 {first}\nbob 45 {other}\neve 31 {other}\n"
     message = error("quantile", "-c", 2, input=text, status=1)
-    assert option in message and "--delimiter blanks reads labels" in message
+    assert option in message and "--delimiter blanks" in message
     assert largest(text, "-c", 2, "--delimiter", "blanks") == ("52", "")
-    assert run("bottomk", "-k", 1, "-c", 2, "--show", 3, input=text, check=0).out == f"0\t0\t{other}\t31\n"
+    assert run("bottomk", "-k", 1, "-c", 2, "--show", 3, "-d", "blanks", input=text, check=0).out == f"0\t0\t{other}\t31\n"
+
+
+def test_clear_units_count_beside_labels():
+    assert largest("a 9 h\n" * MANY + "z 600 min\n", "-c", 2, "--delimiter", "blanks")[0] == "10"
+    assert "--units" in error("quantile", "-c", 2, "--delimiter", "blanks", input="a 900 B\n" * MANY + "z 2 MB\n", status=1)
+    assert largest("a 9 s\n" * MANY + "z 2 m\n", "-c", 2, "--delimiter", "blanks")[0] == "9"
+
+
+def test_an_exponent_is_rounded_once():
+    assert largest("a 0.5 s\nb 7e2 ms\nc 3 ms\n", "-c", 2)[0] == "0.7"
 
 
 @pytest.mark.parametrize("first, other", [("m", "w"), ("US", "HR")])
@@ -99,6 +110,11 @@ def test_a_duration_is_any_number_and_its_unit(number, column, unit):
 
 def test_a_rate_in_logfmt_keeps_its_base():
     assert largest("a=1 x=8 Kbps\na=2 x=4000 B/s\n", "-c", "x", "--units")[0] == "32000"
+
+
+def test_a_first_unit_of_another_kind():
+    text = "sent 3 bytes\ntook 900 ms\ntook 2 s\ntook 300 ms\ntook 400 ms\n"
+    assert 'line 1, field 2: "3 bytes" is in a different unit' in error("quantile", "-c", 2, input=text, status=1)
 
 
 def test_a_later_unit_of_another_kind():
@@ -121,10 +137,11 @@ def test_one_unit_and_labels_change_nothing(first, other, count):
         ("a 900 mV\n" * MANY + "b 0 V\n", ["-c", 2]),
         ("part,value,unit\na,900,mg\nb,2,kg\n", ["-c", "value"]),
         ("a 900 s\nb 2 m\nc 1 l\n", ["-c", 2]),
+        ("a 900 us\nb 45 us\nc 31 uk\nd 20 us\ne 2 hr\n", ["-c", 2]),
         ("a 900\nb 5\nc 4\nd 2 h\ne 3 min\n", ["-c", 2]),
         ("a=1 x=900 bytes\na=2 x=2 bytes\n", ["-c", "x"]),
     ],
-    ids=["zero", "csv", "labels", "few words", "logfmt"],
+    ids=["zero", "csv", "labels", "countries", "few words", "logfmt"],
 )
 def test_numbers_that_are_read_as_they_are(text, options):
     assert largest(text, *options) == ("900", "")
@@ -157,7 +174,7 @@ def test_options_that_make_the_word_a_label(first, other):
         assert run("topk", "-k", 1, "-c", column, "--show", shown, input=counts, check=0).out == f"0\t0\t{first}\t900\n"
     for column in (2, -2):
         assert run("quantile", "-p", 50, "-c", column, "--by", 3, input=table, check=0).out == f"{first}\t900\n{other}\t20\n"
-    assert ("900" in run("topk", "-k", 1, "-c", 2, "--show", 3, input=table).out) == (first == "MA")  # codes may be shown anywhere
+    assert "900" not in run("topk", "-k", 1, "-c", 2, "--show", 3, input=table).out
 
 
 def test_files_share_their_unit(tmp_path):

@@ -129,18 +129,38 @@ static int has_multiword_durations(const st_first_lines *lines, const st_dialect
 /* The words that follow the ranked numbers of the first lines, which may be their units, as in "900 ms". */
 typedef struct next_words {
     int numbers, words;   /* lines that have a nonzero ranked number, and those among them that have a word after it */
-    int first_line;       /* the first line whose word is a unit */
+    int units;            /* the words that are units of the kind that is counted */
+    int first_line;       /* the first line with such a word */
     st_plain_field first; /* that word */
-    int units;            /* the words that are units of a kind that the first is */
     unsigned kinds;       /* the ST_UNIT_* that all those are */
     int differ;           /* they are not all the same unit */
     int are_clear;        /* some of them cannot be a label */
+    int are_long;         /* some of them are longer than a code */
+    st_plain_field rival; /* the first unit of another kind, if there is one */
+    int has_code;         /* another word is as short as a code */
     int has_durations;    /* some cells are durations by themselves, as 900ms is */
 } next_words;
 
-static next_words count_next_words(const st_first_lines *lines, const st_dialect *dialect) {
+static void add_word(st_plain_field word, int line, next_words *found) {
+    enum { CODE_BYTES = 2 };
+    const unsigned kinds = found->kinds & st_units_shared_kinds(found->units > 0 ? found->first : word, word);
+    found->words++;
+    if (kinds == 0) {
+        found->has_code |= word.length <= CODE_BYTES;
+        if (found->units > 0 && found->rival.length == 0 && st_units_shared_kinds(word, word) != 0) found->rival = word;
+        return;
+    }
+    if (found->units++ == 0) found->first = word, found->first_line = line;
+    found->kinds = kinds;
+    found->differ |= !st_units_are_equal(found->first, word);
+    found->are_clear |= !st_may_be_label(word);
+    found->are_long |= word.length > CODE_BYTES;
+}
+
+/* Counts the units of the first kind that appears, among `kinds`. */
+static next_words count_next_words(const st_first_lines *lines, const st_dialect *dialect, unsigned kinds) {
     const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = dialect->cells.decimal};
-    next_words found = {.kinds = ST_UNIT_DURATION | ST_UNIT_SIZE | ST_UNIT_SYMBOL};
+    next_words found = {.kinds = kinds};
     for (int at = dialect->has_header; at < lines->count && 2 * (found.words - found.units) < lines->count; at++) {
         const char *end = lines->text + lines->records[at].start + lines->records[at].length;
         st_plain_field cell;
@@ -153,26 +173,19 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
 
         const st_plain_field word = st_next_word(cell.text + cell.length, end);
         found.numbers++;
-        if (word.length == 0) continue;
-        found.words++;
-        const unsigned kinds = found.kinds & st_units_shared_kinds(found.units > 0 ? found.first : word, word);
-        if (kinds == 0) continue;
-        if (found.units++ == 0) found.first = word, found.first_line = at;
-        found.kinds = kinds;
-        found.differ |= !st_units_are_equal(found.first, word);
-        found.are_clear |= !st_may_be_label(word);
+        if (word.length > 0) add_word(word, at, &found);
     }
     return found;
 }
 
-/*
- * Whether the options make the word after the ranked number of line `at` a label: they group by it, or show it as for `uniq -c`. If the
- * words are ambiguous, they may show it beside any column.
- */
-static int is_label(const st_first_lines *lines, const st_dialect *dialect, int at, int is_ambiguous) {
+/* A line such as "3 errors" among durations is an exception, but uk beside us and hr shows that all are labels. */
+static bool are_units(const next_words *found) { return 2 * found->units > found->numbers && (found->are_long || !found->has_code); }
+
+/* Whether the options make the word after the ranked number of line `at` a label: they group by it, or show it as for `uniq -c`. */
+static int is_label(const st_first_lines *lines, const st_dialect *dialect, int at) {
     const int64_t words = st_words_at(lines, at);
     const int64_t ranked = dialect->column < 0 ? words + dialect->column : dialect->column;
-    for (int i = ranked == 0 || is_ambiguous ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
+    for (int i = ranked == 0 ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
         if (dialect->columns[i] + (dialect->columns[i] < 0 ? words : 0) == ranked + 1) return 1;
     return 0;
 }
@@ -199,17 +212,16 @@ static void find_units(const st_delimited_options *options, const st_first_lines
     const uint8_t before = *takes;
     if (!st_cells_are_numbers(options->cells) || options->cells == ST_CELLS_DATES || before > ST_TAKES_REST) return;
     *takes = ST_TAKES_FIELD;
-    const next_words found = count_next_words(lines, dialect);
+    next_words found = count_next_words(lines, dialect, ST_UNIT_DURATION | ST_UNIT_SIZE | ST_UNIT_SYMBOL);
+    if (!are_units(&found) && found.rival.length > 0)
+        found = count_next_words(lines, dialect, st_units_shared_kinds(found.rival, found.rival));
     *takes = before;
-    /* A line such as "3 errors" among durations is an exception, but l beside s and m shows that all are labels. */
-    if (2 * found.units <= found.numbers || (found.units < found.words && !found.are_clear)) return;
+    if (!are_units(&found)) return;
 
     const int reads_sizes = options->cells == ST_CELLS_UNITS && (found.kinds & ST_UNIT_SIZE) != 0;
-    const int is_seconds = !found.differ && st_unit_seconds(found.first) == 1;
-    const int is_ambiguous = options->cells == ST_CELLS_NUMBERS && !found.are_clear && !found.has_durations && !is_seconds;
-    if (is_ambiguous && options->delimiter == ST_DELIMITER_BLANKS) return;
-    if (!reads_sizes && is_label(lines, dialect, found.first_line, is_ambiguous)) return;
+    if (!reads_sizes && is_label(lines, dialect, found.first_line)) return;
 
+    dialect->has_labels = options->cells == ST_CELLS_NUMBERS && options->delimiter == ST_DELIMITER_BLANKS && !found.are_clear;
     if (options->unit != NULL && !reads_sizes)
         snprintf(dialect->next_unit, sizeof dialect->next_unit, "%s", options->unit);
     else
@@ -260,7 +272,7 @@ static void limit_timestamps(const st_delimited_options *options, const st_first
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     const int count = dialect->show_count + dialect->by_count;
     dialect->next_unit[0] = '\0';
-    dialect->is_unit_implied = 0;
+    dialect->is_unit_implied = dialect->has_labels = 0;
     if (dialect->is_placed) find_units(options, lines, dialect);
     if (dialect->delimiter != ' ' || dialect->is_placed) return;
     const int64_t most = dialect->fields;

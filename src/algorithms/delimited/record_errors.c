@@ -81,6 +81,8 @@ static const char *advise_on_next_word(const st_dialect *dialect, const char *ce
         return "ends in a unit of time or in a label; --m-suffix minutes reads durations, and --delimiter blanks reads labels";
     if (may_be_labels && (kinds & ST_UNIT_SIZE) != 0)
         return "ends in a unit or in a label; --units compares sizes by value, and --delimiter blanks reads labels";
+    if (may_be_labels && kinds == ST_UNIT_SYMBOL)
+        return "ends in another unit or in a label; convert units to one, or read labels with --delimiter blanks";
     if ((kinds & ST_UNIT_SIZE) != 0 && dialect->cells.cells != ST_CELLS_UNITS)
         return "has another unit than the first size; --units compares sizes by value";
     return "is in a different unit than the other cells; convert them to one unit";

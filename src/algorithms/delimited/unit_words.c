@@ -89,6 +89,7 @@ const char *st_unit_end(const st_dialect *dialect, const char *stop, const char 
     if (!st_is_digit(stop[-1]) || word.length == 0) return stop;
     if (is_same_word(word, first)) return dialect->is_unit_implied ? stop : word.text + word.length;
     if (!is_unit(word) || (dialect->is_unit_implied && st_units_are_equal(word, first))) return stop;
+    if (dialect->has_labels && st_may_be_label(word)) return stop;
 
     /* If F follows 100 lines of M, they are labels. */
     if (may_be_code(first) && st_units_shared_kinds(word, first) == 0) return stop;
@@ -111,7 +112,7 @@ int st_convert_duration(const st_dialect *dialect, const char *cell, size_t leng
     if (st_duration_read(cell, length, dialect->cells.decimal, scale, &parsed))
         *value = is_scaled ? parsed : parsed / to;
     else
-        *value *= from / to;
+        *value = from < to ? *value / (to / from) : *value * (from / to);
     return 1;
 }
 
