@@ -443,15 +443,16 @@ def test_merge_takes_single_similarities_medians_and_negated_distances():
                    lambda rows: st.product_topk([1.0], rows, 1), lambda rows: st.topk(pd.Series(rows[:, 0]), 1)):
         assert st.merge(map(select, shards), 1, offsets=[0, 2]).indices.tolist() == [2]
     assert st.merge([st.midk(rows[:, 0], 1) for rows in shards], 1, offsets=[0, 2]).indices.tolist() == [3]
-    parts = [st.nearest([0.0], rows, 2) for rows in shards]
-    assert st.merge([part._replace(values=-part.values) for part in parts], 1, offsets=[0, 2]).indices.tolist() == [0]
+    parts = [st.nearest([0.0], rows, 1) for rows in shards]
+    assert st.merge([part._replace(values=-part.values) for part in parts], 1, largest=True, offsets=[0, 2]).indices.tolist() == [0]
 
 
 @pytest.mark.parametrize("change", [np.sqrt, np.negative])
-def test_merge_needs_the_order_of_single_distances_that_were_replaced(change):
-    parts = [st.nearest([0.0], rows, 1) for rows in ([[1.0], [2.0]], [[4.0], [3.0]])]
+@pytest.mark.parametrize("k", [1, 2])
+def test_merge_needs_the_order_of_distances_that_were_replaced(change, k):
+    parts = [st.nearest([0.0], rows, k) for rows in ([[1.0], [2.0]], [[4.0], [3.0]])]
     with pytest.raises(ValueError, match="largest=False"):
-        st.merge([part._replace(values=change(part.values)) for part in parts], 1, offsets=[0, 2])
+        st.merge([part._replace(values=change(part.values[:1]), indices=part.indices[:1]) for part in parts], 1, offsets=[0, 2])
 
 
 @pytest.mark.parametrize("convert", [lambda s: s, lambda s: s.astype("Int64"), lambda s: pd.Series(s.to_numpy().astype("m8[s]"))],

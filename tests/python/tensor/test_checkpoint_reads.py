@@ -57,6 +57,7 @@ WRONG: dict[str, Variant] = {
     "factor": lambda x, n: x * noise(n),
     "strided factor": lambda x, n: x * noise(n, (4, 4, 3)).permute(2, 1, 0)[1],
     "one column of a large factor": lambda x, n: x[0, :3] * st.tensor([1.0, n, 1.0]).repeat(256, 1),
+    "right half of a wide factor": lambda x, n: x[0, 0] * st.cat([st.ones(256, 256), st.full((256, 256), float(n))], 1),
     "mask": lambda x, n: x.masked_fill(noise(n) > 0.5, 0),
     "noise before an activation": lambda x, n: (x + noise(n)).tanh(),
     "noise before pooling": lambda x, n: functional.max_pool2d((x + 9 * noise(n))[None], 2),

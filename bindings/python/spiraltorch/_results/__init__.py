@@ -15,10 +15,9 @@ def pair_type(name: str, fields: str, document: str) -> type:
     replace_fields = members["_replace"]
 
     def replace(self: tuple[object, ...], /, **changes: object) -> object:
-        """Return a copy with some fields replaced. It remembers the order, unless it has other values that show their own."""
+        """Return a copy with some fields replaced. It remembers the order, which other values need not show."""
         changed = replace_fields(self, **changes)
-        if changed[0] is self[0] or getattr(self[0], "shape", ())[-1:] == (1,):
-            vars(changed).update({mark: True for mark in ("_ascends", "_has_nan_last") if getattr(self, mark)})
+        vars(changed).update({mark: True for mark in ("_ascends", "_has_nan_last") if getattr(self, mark)})
         return changed
 
     members.update({method: replace for method in ("_replace", "__replace__") if method in members})

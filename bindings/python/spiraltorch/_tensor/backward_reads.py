@@ -32,7 +32,7 @@ from . import views
 from .ops import Tensor
 from .recomputation import Run
 
-_SAMPLE_SIZE = 256  # about how many elements of each tensor are compared
+_SAMPLE_SIZE = 251  # about how many elements of a tensor are compared; a prime, so that the step is seldom near a multiple of a width
 _SCALE_QUANTILE = 0.9  # which of their distinct magnitudes sets the absolute tolerance
 _NUMBER_TOLERANCE = 1e-5  # relative; a number may come from a sum of float32
 _MAX_DEPTH = 8  # of the containers that a callback keeps, which may have cycles
