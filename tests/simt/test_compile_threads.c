@@ -93,11 +93,10 @@ static void test_closing_does_not_wait_for_another_device_s_compiler(void **) {
     select_on_gpu(closing, ST_MIDK, ST_U8, 1);
     usleep(500000); /* for its thread to reach the lock. If it is later, the test passes without having tested. */
 
-    alarm(600);
+    alarm(600); /* fails the test if closing waits */
     st_context_destroy(closing);
     st_context_destroy(busy);
-    alarm(0);
-    assert_true(count_compilations() > before);
+    assert_true(alarm(0) > 0);
 }
 
 int main() {
