@@ -307,7 +307,7 @@ static void a_challenger_that_is_wrong_for_another_shape_is_dropped(void **state
     (void)state;
     enter_home(bad_rule, "1");
     const resident_loop loop = start(ST_SORTED, 0);
-    stage(&loop, "radix", 0);
+    stage(&loop, "/radix", 0);
     skip_kernel("st_radix");
     ST_WAIT_UNTIL(is_resting(&loop), (call_unprepared(&loop), usleep(100)));
     skip_kernel(NULL);
@@ -322,7 +322,7 @@ static void a_winner_that_is_wrong_for_another_shape_loses_its_rule(void **state
     st_rank_request request = loop.plan.request;
     request.cols = request.row_stride = 290;
     require_ok(st_plan_request(loop.context, &request, device, NULL, &narrower.plan));
-    stage(&loop, "radix", 1);
+    stage(&loop, "/radix", 1);
     ST_WAIT_UNTIL(runs_radix(&loop, call_unprepared), usleep(100));
     skip_kernel("st_radix");
     has_warned = 0;
@@ -342,7 +342,7 @@ static int runs_filter(const resident_loop *loop) { return runs(loop, call_unpre
 static void a_call_with_more_rows_than_are_verified_does_not_compile(void **state) {
     (void)state;
     enter_home(bad_rule, "1");
-    resident_loop loop = {device, 72, 300, 8, .options = &on_emulator};
+    resident_loop loop = {device, 72, 300, 40, .options = &on_emulator}; /* a smaller k would run team_row */
     open_loop(&loop);
     st_resident_limit_verification(loop.context, 1);
     assert_false(runs_filter(&loop));
