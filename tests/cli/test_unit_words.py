@@ -73,7 +73,9 @@ def test_other_units_must_be_converted(first, other, count):
         assert f'line {count + 1}, field 2: "2 {other}" is in a different unit' in message
 
 
-@pytest.mark.parametrize("first, other, option", [("w", "m", "--m-suffix"), ("s", "m", "--m-suffix"), ("B", "E", "--units"), ("MA", "GA", "convert")])
+@pytest.mark.parametrize(
+    "first, other, option", [("w", "m", "--m-suffix"), ("s", "m", "--m-suffix"), ("B", "E", "--units"), ("MA", "GA", "convert")]
+)
 @pytest.mark.parametrize("header", ["", "name age code\n"])
 def test_letters_may_be_units_or_labels(first, other, option, header):
     text = f"{header}ann 52 {first}\nbob 45 {other}\neve 31 {other}\n"
