@@ -20,8 +20,8 @@ from .group_operations import Groups, Quantiles, Results
 def refuse_gpu_arrays(x: Any, weights: Any) -> None:
     """Raise one error for both arguments. That of either would advise a copy, which then fails for the other."""
     if weights is not None and is_foreign_gpu_array(x) and is_foreign_gpu_array(weights):
-        error = _engine.Error("weights: weighted quantiles run only on the CPU; give host copies of both x and weights, such as "
-                              ".cpu() of torch, or .get() of CuPy")
+        error = _engine.Error("weights: weighted quantiles run only on the CPU; give host copies of both x and weights, from the "
+                              "method cpu of torch, or get of CuPy")
         error.status, error.message = "ST_E_DEVICE", error.args[0]
         raise error
 
