@@ -55,7 +55,7 @@ test('inputs are copied to the start of a cache line, wherever the block was all
 
 test('a page that only selects stays within its download budget', async () => {
     const sizeOf = async (name) => (await readFile(new URL(name, file))).length, script = await sizeOf('spiraltorch.global.js');
-    for (const [name, budget] of [['spiraltorch.wasm', 524000], ['spiraltorch-plain.wasm', 491000], ['spiraltorch-threads.wasm', 578000]]) {
+    for (const [name, budget] of [['spiraltorch.wasm', 523000], ['spiraltorch-plain.wasm', 491000], ['spiraltorch-threads.wasm', 578000]]) {
         const size = script + await sizeOf(name);
         assert.ok(size <= budget, `${name} and the script have ${size} bytes`);
     }

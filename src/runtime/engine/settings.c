@@ -89,5 +89,8 @@ st_status st_settings_read(const st_context_options *options, st_settings *setti
     if (status != ST_OK) return status;
     const char *priorities = st_variable("ST_DEVICE_AUTO_PRIORITIES");
     settings->priorities.are_named = priorities != NULL;
-    return read_priorities(priorities != NULL ? priorities : "wgpu,cuda,hip,mps,cpu", &settings->priorities);
+    if (priorities != NULL) return read_priorities(priorities, &settings->priorities);
+    settings->priorities =
+        (st_priorities){.backends = {ST_BACKEND_WGPU, ST_BACKEND_CUDA, ST_BACKEND_HIP, ST_BACKEND_MPS, ST_BACKEND_CPU}, .count = 5};
+    return ST_OK;
 }
