@@ -26,9 +26,9 @@ def largest(text, *options):
         ("a 900  ms\nb   2  s\nc 0 errors\n", ["-c", 2], "2", "seconds"),
         (ALIGNED.format("ms", "s"), ["-c", "x"], "2", "seconds"),
         ("a 900 s x\nb 2 h y\n", ["-c", 2, "--m-suffix", "minutes"], "7200", "seconds"),
-        ("a 900 ms\nb 2 s\nc 300 ms\nd 1 errors\n", ["-c", 2], "2", "seconds"),
-        ("a 9 h\nb 2 d\nc 3 h\nd 1 errors\n", ["-c", 2, "--m-suffix", "minutes"], "172800", "seconds"),
-        ("d 1 errors\na 3 days x\nb 2 weeks x\nc 5 days x\n", ["-c", 2], "1209600", "seconds"),
+        ("a 900 ms\nb 2 s\nc 300 ms\nd 5 errors\n", ["-c", 2, "--missing", "any"], "2", "seconds"),
+        ("a 9 h\nb 2 d\nc 3 h\nd 1 errors\n", ["-c", 2, "--m-suffix", "minutes", "--missing", "any"], "172800", "seconds"),
+        ("d 1 errors\na 3 days x\nb 2 weeks x\nc 5 days x\n", ["-c", 2, "--missing", "any"], "1209600", "seconds"),
         ("a 0 ms x\n" + "b 30 sec x\n" * MANY + "z 1 min x\n", ["-c", 2], "60", "sec"),
         ("a 9 min\nb 2 min\nc 1 h late\n", ["-c", 2], "3600", "seconds"),
         ("a 5ms x\nb 9ms x\nc 2 min y\n", ["-c", 2], "120", "seconds"),
@@ -112,6 +112,13 @@ def test_a_duration_is_any_number_and_its_unit(number, column, unit):
 
 def test_a_rate_in_logfmt_keeps_its_base():
     assert largest("a=1 x=8 Kbps\na=2 x=4000 B/s\n", "-c", "x", "--units")[0] == "32000"
+
+
+@pytest.mark.parametrize("count", [2, MANY])
+@pytest.mark.parametrize("word", ["months", "errors"])
+def test_an_unknown_word_is_not_seconds(count, word):
+    message = error("quantile", "-c", 2, input="a 5 weeks ago\nb 20 hours ago\n" * count + f"c 3 {word} ago\n", status=1)
+    assert f'"3 {word}"' in message and "--missing any" in message
 
 
 def test_a_first_unit_of_another_kind():

@@ -200,6 +200,7 @@ static int is_seconds_symbol(const char *word) {
 static int converts_durations(const st_delimited_options *options, const st_dialect *dialect, const next_words *found) {
     if ((found->kinds & ST_UNIT_DURATION) == 0) return 0;
     if (options->cells == ST_CELLS_DURATIONS || options->cells == ST_CELLS_MILLI) return 1;
+    /* Letters that differ may be labels, so their unit stays implied, and the reader refuses to convert them. */
     if (found->differ && !found->are_clear && !found->has_durations && dialect->takes[ST_DIALECT_COLUMNS] != ST_TAKES_REST) return 0;
     if (is_seconds_symbol(dialect->next_unit)) return 1;
     const int are_detected = options->cells == ST_CELLS_NUMBERS && options->unit == NULL;
@@ -213,7 +214,7 @@ static void find_units(const st_delimited_options *options, const st_first_lines
     if (!st_cells_are_numbers(options->cells) || options->cells == ST_CELLS_DATES || before > ST_TAKES_REST) return;
     *takes = ST_TAKES_FIELD;
     next_words found = count_next_words(lines, dialect, ST_UNIT_DURATION | ST_UNIT_SIZE | ST_UNIT_SYMBOL);
-    if (!are_units(&found) && found.rival.length > 0)
+    if (!are_units(&found) && found.rival.length > 0) /* the first unit may be the exception */
         found = count_next_words(lines, dialect, st_units_shared_kinds(found.rival, found.rival));
     *takes = before;
     if (!are_units(&found)) return;

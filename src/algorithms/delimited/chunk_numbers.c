@@ -214,7 +214,7 @@ static int read_joined(const st_text_chunk *chunk, const st_record_rules *rules,
 
 /*
  * Given that *cell is a number, with the value *value: extends the cell over its next word if that is a unit, and parses it again. Returns
- * ST_CELL_NUMBER or ST_CELL_OTHER_UNIT.
+ * ST_CELL_NUMBER, ST_CELL_OTHER_UNIT, or ST_CELL_TEXT if the column needs a unit and the word is none.
  */
 static int read_with_unit(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char *cell, size_t *length,
                           double *value, uint32_t *rest) {
@@ -225,7 +225,9 @@ static int read_with_unit(const st_text_chunk *chunk, const st_record_rules *rul
     if (stop == cell + *length || *value == 0) return ST_CELL_NUMBER; /* zero is the same in every unit */
 
     const double number = *value;
+    const st_plain_field word = st_next_word(cell + *length, stop);
     *length = (size_t)(stop - cell);
+    if (st_units_shared_kinds(word, word) == 0) return ST_CELL_TEXT;
     if (read_cell(rules, cell, *length, value, rest) == ST_CELL_NUMBER) return ST_CELL_NUMBER;
     *value = number;
     *rest = 0;

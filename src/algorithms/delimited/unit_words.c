@@ -77,6 +77,8 @@ int st_units_are_equal(st_plain_field word, st_plain_field other) {
 
 static int is_capital(char c) { return c >= 'A' && c <= 'Z'; }
 
+static int is_letter(char c) { return is_capital(c) || (c >= 'a' && c <= 'z'); }
+
 /* Whether a unit may as well be a code, such as M for male, or GB and US for countries. */
 static int may_be_code(st_plain_field unit) {
     return unit.length == 1 || (unit.length == 2 && is_capital(unit.text[0]) && is_capital(unit.text[1]));
@@ -88,7 +90,9 @@ const char *st_unit_end(const st_dialect *dialect, const char *stop, const char 
     const st_plain_field word = st_next_word(stop, end), first = st_next_unit(dialect);
     if (!st_is_digit(stop[-1]) || word.length == 0) return stop;
     if (is_same_word(word, first)) return dialect->is_unit_implied ? stop : word.text + word.length;
-    if (!is_unit(word) || (dialect->is_unit_implied && st_units_are_equal(word, first))) return stop;
+    /* Among durations in several units, "3 months" or "3 errors" must not pass as 3 seconds. */
+    if (!is_unit(word)) return dialect->cells.cells == ST_CELLS_DURATIONS && is_letter(word.text[0]) ? word.text + word.length : stop;
+    if (dialect->is_unit_implied && st_units_are_equal(word, first)) return stop;
     if (dialect->has_labels && st_may_be_label(word)) return stop;
 
     /* If F follows 100 lines of M, they are labels. */
