@@ -12,14 +12,15 @@
 
 #include <cmocka.h>
 
+#include "deadline.h"
 #include "spiraltorch/spiraltorch.h"
 
-enum { COLS = 128256, MAX_ROWS = 64, K = 50, FOREVER_MS = 1000000000 };
+enum { COLS = 128256, K = 50, FOREVER_MS = 1000000000 };
 
 static void (*set_compile_ms)(int milliseconds);
-static uint64_t *compilations;
+static uint64_t *compilations, *overlaps;
 
-static uint64_t count_compilations() { return __atomic_load_n(compilations, __ATOMIC_RELAXED); }
+static uint64_t read_counter(const uint64_t *counter) { return __atomic_load_n(counter, __ATOMIC_RELAXED); }
 
 static int set_up(void **) {
     void *const driver = dlopen(ST_COUNTING_DRIVER, RTLD_NOW | RTLD_LOCAL);
@@ -29,6 +30,7 @@ static int set_up(void **) {
     memcpy(&set_compile_ms, &symbols[0], sizeof symbols[0]);
     memcpy(&counter, &symbols[1], sizeof symbols[1]);
     compilations = counter("nvrtcCompileProgram");
+    overlaps = counter("overlapping_compilations");
     return setenv("ST_SELF_CHECK", "0", 1) | setenv("ST_KERNEL_CACHE", "1", 1);
 }
 
@@ -45,11 +47,11 @@ static st_context *open_context(const st_host *host) {
     return context;
 }
 
-static void select_on_gpu(st_context *context, int32_t kind, st_dtype dtype, int64_t rows) {
-    static uint32_t input[MAX_ROWS * COLS], values[MAX_ROWS * K];
+static void select_on_gpu(st_context *context, int32_t kind, st_dtype dtype) {
+    static uint32_t input[COLS], values[K];
     st_rank_request request;
     st_plan plan;
-    st_rank_request_init(&request, kind, rows, COLS, K);
+    st_rank_request_init(&request, kind, 1, COLS, K);
     request.dtype = dtype;
     request.outputs = ST_OUT_VALUES;
     assert_int_equal(st_plan_request(context, &request, "cuda:0", nullptr, &plan), ST_OK);
@@ -69,34 +71,39 @@ static void test_a_host_s_own_threads_compile_nothing(void **) {
     int threads = 0;
     const st_host host = {.struct_size = sizeof host, .user = &threads, .start_thread = refuse_thread, .join_thread = join_thread};
     st_context *context = open_context(&host);
-    const uint64_t before = count_compilations();
-    select_on_gpu(context, ST_TOPK, ST_F16, 1);
-    select_on_gpu(context, ST_MIDK, ST_F16, 1);
+    const uint64_t before = read_counter(compilations);
+    select_on_gpu(context, ST_TOPK, ST_F16);
+    select_on_gpu(context, ST_MIDK, ST_F16);
     st_context_destroy(context);
-    assert_true(count_compilations() >= before + 4);
+    assert_true(read_counter(compilations) >= before + 4);
     assert_int_equal(threads, 0);
 }
 
 static void test_closing_does_not_wait_for_another_device_s_compiler(void **) {
     st_context *busy = open_context(nullptr), *closing = open_context(nullptr);
-    set_compile_ms(20);
-    select_on_gpu(busy, ST_TOPK, ST_F32, 1);
-    select_on_gpu(closing, ST_TOPK, ST_U8, 1);
-    select_on_gpu(busy, ST_MIDK, ST_F32, 1);
+    select_on_gpu(busy, ST_TOPK, ST_F32);
+    select_on_gpu(closing, ST_TOPK, ST_U8);
+    set_compile_ms(1000); /* so that the thread, which the second stall starts, has work for many seconds */
+    select_on_gpu(busy, ST_MIDK, ST_F32);
 
-    /* A compilation reads its duration after it is counted. */
+    /* A compilation reads its duration just after it is counted. */
+    const uint64_t before = read_counter(compilations);
     set_compile_ms(FOREVER_MS);
-    const uint64_t before = count_compilations();
-    for (int i = 0; i < 100 && count_compilations() == before; i++) usleep(10000);
+    ST_WAIT_UNTIL(read_counter(compilations) > before, usleep(1000));
     usleep(100000);
     set_compile_ms(0);
-    select_on_gpu(closing, ST_MIDK, ST_U8, 1);
-    usleep(500000); /* for its thread to reach the lock. If it is later, the test passes without having tested. */
 
-    alarm(600); /* fails the test if closing waits */
+    const uint64_t compiled = read_counter(compilations), overlapped = read_counter(overlaps);
+    select_on_gpu(closing, ST_MIDK, ST_U8);
+    const uint64_t own = read_counter(compilations) - compiled;
+    assert_true(own > 0);
+    assert_int_equal(read_counter(overlaps) - overlapped, own); /* the other device's thread was compiling all along */
+    usleep(500000);                                             /* for this device's thread to reach the lock */
+
+    alarm(600); /* ends the program if closing waits */
     st_context_destroy(closing);
     st_context_destroy(busy);
-    assert_true(alarm(0) > 0);
+    alarm(0);
 }
 
 int main() {
