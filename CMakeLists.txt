@@ -5,7 +5,7 @@ if(CMAKE_VERSION VERSION_LESS 4.4) # CMake's own message does not say how to get
 endif()
 cmake_minimum_required(VERSION 4.4)
 include(cmake/st_find_compiler.cmake)
-project(spiraltorch VERSION 0.12.0 LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
+project(spiraltorch VERSION 0.13.0 LANGUAGES C DESCRIPTION "Exact, deterministic Rank-K selection")
 
 include(GNUInstallDirs)
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")

@@ -89,12 +89,12 @@ ST_API st_status st_context_reload(st_context *context);
 ST_API int32_t st_context_threads(const st_context *context);
 
 /* The version of these headers, as a program was compiled with them: 10000 * major + 100 * minor + patch. */
-#define ST_VERSION_NUMBER 1200
+#define ST_VERSION_NUMBER 1300
 
 /* The version of the library that runs, counted in the same way. Thread-safe. */
 ST_API int32_t st_version_number(void);
 
-/* The same as text, such as "0.12.0", and a line for each optional feature, such as "threads: yes\n". Static strings. Thread-safe. */
+/* The same as text, such as "0.13.0", and a line for each optional feature, such as "threads: yes\n". Static strings. Thread-safe. */
 ST_API const char *st_version(void);
 ST_API const char *st_features(void);
 
