@@ -9,7 +9,7 @@
  * The version of the kernels, which tuning tables record. As in cpu_backend.c, add 0x100 if and only if a kernel change makes existing
  * tables choose worse configurations.
  */
-static const uint64_t KERNELS = 0x5f3a917c20d46d00u;
+static const uint64_t KERNELS = 0x5f3a917c20d46e00u;
 
 #ifdef ST_SIMT
 extern const st_gpu_calls st_simt_calls;

@@ -6,7 +6,7 @@
 #include "gpu/device/gpu_backend.h"
 
 /* As the CPU's number (cpu_backend.c): raised by 0x100 when a change of kernels makes old tables choose worse, and only then. */
-static const uint64_t KERNELS = 0x484e7b50a81f6b00u;
+static const uint64_t KERNELS = 0x484e7b50a81f6c00u;
 
 #ifdef ST_WGPU
 

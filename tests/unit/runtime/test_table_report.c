@@ -207,7 +207,7 @@ static void test_report_in_a_context(void **state) {
  * here and in cpu_backend.c or wgpu_backend.c when a change of kernels makes those tables choose worse: the tables then turn
  * into hints, and users have to measure anew.
  */
-static const uint64_t CPU_KERNELS = 0x6234171a06642000u, WGPU_KERNELS = 0x484e7b50a81f6b00u;
+static const uint64_t CPU_KERNELS = 0x6234171a06642000u, WGPU_KERNELS = 0x484e7b50a81f6c00u;
 
 static int32_t standing_with(const st_context *context, const st_survey_device *own, uint64_t hash) {
     char text[512];
