@@ -9,6 +9,7 @@ from __future__ import annotations
 import pickle
 from collections.abc import Callable
 from importlib import import_module
+from importlib.util import find_spec
 from typing import Any
 
 import numpy as np
@@ -58,6 +59,12 @@ def _index(values: Any, dtype: Any, name: Any) -> Any:
     return pd.Index(values, dtype, name=name, tupleize_cols=False)
 
 
+def _string_dtype(storage: str, has_nan: bool) -> Any:
+    """The storage of pandas' strings is Arrow's wherever PyArrow is installed, so the reader may lack what the writer never asked for."""
+    pd = import_module("pandas")
+    return pd.StringDtype(storage if find_spec("pyarrow") else "python", np.nan if has_nan else pd.NA)
+
+
 def _polars_dtype(name: str, *arguments: Any) -> Any:
     pl = import_module("polars")
     cls = getattr(pl, name)
@@ -75,7 +82,7 @@ _MAKERS: dict[str, Callable[..., Any]] = {
     "index": _index,
     "categories": lambda categories, ordered: import_module("pandas").CategoricalDtype(categories, ordered),
     "arrow in pandas": lambda dtype: import_module("pandas").ArrowDtype(dtype),
-    "strings": lambda storage, has_nan: import_module("pandas").StringDtype(storage, *([np.nan] if has_nan else [])),
+    "strings": _string_dtype,
     "pandas": lambda name: import_module("pandas").api.types.pandas_dtype(name),
     "polars": _polars_dtype,
     "timestamp": lambda unit, zone: import_module("pyarrow").timestamp(unit, zone),
