@@ -55,7 +55,7 @@ def test_durations_are_converted(text, options, wanted, unit):
         (ALIGNED.format("KiB/s", "MiB/s"), "x", str(2 << 20)),
         ("name,x\na,941 Mbps\nb,1.05 Gbps\n", "x", "1050000000"),
         ("a=1 x=941 Mbps\na=2 x=1.05 Gbps\n", "x", "1050000000"),
-        ("900 KB a\n2 GB b\n300 KB c\n3 files found\n", 1, "2000000000"),
+        ("900 KB a\n2 GB b\n300 KB c\n0 files found\n", 1, "2000000000"),
     ],
     ids=range(11),
 )
@@ -195,3 +195,44 @@ def test_files_share_their_unit(tmp_path):
     assert "--units" in error(*command, "KB", "GB", cwd=tmp_path, status=1)
     assert run(*command, "--units", "Mbps", "MBps", cwd=tmp_path, check=0).out == "128000000\n"
     assert run(*command, "--units", "KB", "Mbps", cwd=tmp_path, check=0).out == "2000000\n"
+
+
+@pytest.mark.parametrize(
+    "unit, word, options",
+    [
+        ("ms", "errors", []),
+        ("ms", "msgs", []),
+        ("ms", "échecs", []),
+        ("s", "errors", []),
+        ("min", "months", []),
+        ("kg", "boxes", []),
+        ("GB", "files", []),
+        ("KB", "files", ["--units"]),
+        ("K", "files", ["--units"]),
+        ("KB", "KB?", ["--units"]),
+    ],
+)
+@pytest.mark.parametrize("count", [2, MANY])
+def test_a_stray_line_is_no_value(unit, word, options, count):
+    text = f"12 {unit} a\n" * count + f"99999 {word} b\n"
+    message = error("quantile", "-c", 1, *options, input=text, status=1)
+    assert f'line {count + 1}, field 1: "99999 ' in message and "--missing any" in message
+    assert largest(text, "-c", 1, "--missing", "any", *options)[0] == largest(f"12 {unit} a\n" * 2, "-c", 1, *options)[0]
+
+
+def test_a_duration_is_no_size():
+    assert '"30 days" is in a different unit' in error("quantile", "-c", 2, input="a 12 KB\nb 15 KB\nc 30 days\n", status=1)
+
+
+@pytest.mark.parametrize(
+    "first, other",
+    [("day", "night"), ("hr", "sales"), ("Min", "Robert"), ("min", "max"), ("nl", "de"), ("M", "other"), ("S", "Ssl"), ("s", "xl"),
+     ("ms", "ms)."), ("ms", "ms(avg)"), ("ms", "-"), ("ms", "→")],
+)  # fmt: skip
+@pytest.mark.parametrize("count", [2, MANY])
+def test_labels_and_marks_are_no_stray_lines(first, other, count):
+    assert largest(f"a 12 {first} x\n" * count + f"b 20 {other} y\n", "-c", 2)[0] == "20"
+
+
+def test_a_letter_that_the_options_make_a_label_has_no_strays():
+    assert largest("a 12 s\nb 15 s\nc 20 large\n", "-c", 2, "--delimiter", "blanks")[0] == "20"

@@ -27,6 +27,22 @@ static int is_listed(const char *list, const char *text, size_t length, int igno
     return 0;
 }
 
+int st_is_everyday_word(const char *text, size_t length) {
+    return is_listed("us hr day second count bar cd ", text, length, 1) || is_listed("Min ", text, length, 0);
+}
+
+unsigned st_code_shape(const char *text, size_t length) {
+    enum { LONGEST = 3 };
+    unsigned cases = 1;
+    if (length == 0 || length > LONGEST || is_listed("ms ns sec kg km mg KB MB TB ", text, length, 0)) return 0;
+    for (size_t i = 0; i < length; i++) {
+        const bool is_capital = text[i] >= 'A' && text[i] <= 'Z';
+        if (!is_capital && (text[i] < 'a' || text[i] > 'z')) return 0;
+        cases = 2 * cases + is_capital;
+    }
+    return 1U << cases;
+}
+
 /* Returns the length of a unit without its exponent, if it has one, as in m2, m^3, s-1, or with a superscript 2 or 3. */
 static size_t without_exponent(const char *text, size_t length) {
     if (length < 2) return length;

@@ -86,17 +86,36 @@ static int may_be_code(st_plain_field unit) {
 
 int st_may_be_label(st_plain_field unit) { return unit.length == 1 || (may_be_code(unit) && st_unit_bytes(unit) == 0); }
 
+/* Whether the column's first unit and a word that is no unit of its kind may both be labels, as M and F may, or day and night. */
+static bool may_be_labels(const st_dialect *dialect, st_plain_field first, st_plain_field word) {
+    if (dialect->cells.cells == ST_CELLS_UNITS && st_unit_bytes(first) != 0) return false;
+    if (first.length == 1 && st_is_one_of(first.text[0], "sh") && !dialect->has_labels) return word.length <= strlen("xxl");
+    if (st_may_be_label(first) || st_is_everyday_word(first.text, first.length)) return true;
+    return (st_code_shape(first.text, first.length) & st_code_shape(word.text, word.length)) != 0;
+}
+
+/* Whether a word that is no unit says that its number is something else, as in "3 errors" or "3 months" among milliseconds. */
+static bool is_stray(const st_dialect *dialect, st_plain_field first, st_plain_field word) {
+    const unsigned char lead = (unsigned char)word.text[0];
+    if (!is_letter(word.text[0]) && (lead < 0xc3 || lead == 0xe2)) return false; /* in UTF-8, C2 and E2 begin marks, not letters */
+    if (dialect->cells.cells == ST_CELLS_DURATIONS) return true;
+
+    /* The column's own unit may have a remark attached, as in ms(avg). */
+    const bool has_remark = word.length > first.length && memcmp(word.text, first.text, first.length) == 0 &&
+                            !is_letter(word.text[first.length]) && dialect->cells.cells != ST_CELLS_UNITS;
+    return !has_remark && !may_be_labels(dialect, first, word);
+}
+
 const char *st_unit_end(const st_dialect *dialect, const char *stop, const char *end) {
     const st_plain_field word = st_next_word(stop, end), first = st_next_unit(dialect);
     if (!st_is_digit(stop[-1]) || word.length == 0) return stop;
     if (is_same_word(word, first)) return dialect->is_unit_implied ? stop : word.text + word.length;
-    /* Among durations in several units, "3 months" or "3 errors" must not pass as 3 seconds. */
-    if (!is_unit(word)) return dialect->cells.cells == ST_CELLS_DURATIONS && is_letter(word.text[0]) ? word.text + word.length : stop;
+    if (!is_unit(word)) return is_stray(dialect, first, word) ? word.text + word.length : stop;
     if (dialect->is_unit_implied && st_units_are_equal(word, first)) return stop;
     if (dialect->has_labels && st_may_be_label(word)) return stop;
 
     /* If F follows 100 lines of M, they are labels. */
-    if (may_be_code(first) && st_units_shared_kinds(word, first) == 0) return stop;
+    if (may_be_code(first) && st_units_shared_kinds(word, first) == 0 && may_be_labels(dialect, first, word)) return stop;
     return word.text + word.length;
 }
 
