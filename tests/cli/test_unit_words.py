@@ -201,6 +201,7 @@ def test_files_share_their_unit(tmp_path):
     "unit, word, options",
     [
         ("ms", "errors", []),
+        ("ms", "ok", []),
         ("ms", "msgs", []),
         ("ms", "échecs", []),
         ("s", "errors", []),
@@ -236,3 +237,25 @@ def test_labels_and_marks_are_no_stray_lines(first, other, count):
 
 def test_a_letter_that_the_options_make_a_label_has_no_strays():
     assert largest("a 12 s\nb 15 s\nc 20 large\n", "-c", 2, "--delimiter", "blanks")[0] == "20"
+
+
+@pytest.mark.parametrize("stray", ["ok", "OK", "x", "-", "7"])
+@pytest.mark.parametrize(
+    "first, other, options, wanted", [("ms", "s", [], "2"), ("us", "ms", [], "0.002"), ("KB", "GB", ["--units"], "2000000000")]
+)
+def test_a_short_stray_word_leaves_the_units_on(first, other, options, wanted, stray):
+    text = f"a 900 {first}\nb 2 {other}\nc 300 {first}\nd 0.001 {stray}\n"
+    assert largest(text, "-c", 2, "--missing", "any", *options)[0] == wanted
+    assert run("quantile", "-p", "max", "-c", 2, input=text).out.strip() in ("", wanted)
+
+
+@pytest.mark.parametrize(
+    "first, other, stray, count, advice",
+    [("mV", "V", "ok", 2, "convert them"), ("s", "h", "ok", 2, "--m-suffix"), ("s", "h", "x", 20, "--m-suffix")],
+)
+def test_a_short_stray_word_hides_no_other_unit(first, other, stray, count, advice):
+    assert advice in error("quantile", "-c", 2, input=f"a 900 {first}\n" * count + f"b 2 {other}\nc 5 {stray}\n", status=1)
+
+
+def test_one_code_shows_that_clear_units_are_labels():
+    assert largest("a 900 us\n" * 20 + "b 2 hr\nc 5 uk\n", "-c", 2) == ("900", "")

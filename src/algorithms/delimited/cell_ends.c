@@ -14,6 +14,7 @@
 
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
+#include "delimited/unit_symbols.h"
 #include "delimited/unit_words.h"
 
 static int may_be_durations(int32_t cells) { return cells == ST_CELLS_NUMBERS || cells == ST_CELLS_DURATIONS; }
@@ -135,18 +136,22 @@ typedef struct next_words {
     unsigned kinds;       /* the ST_UNIT_* that all those are */
     int differ;           /* they are not all the same unit */
     int are_clear;        /* some of them cannot be a label */
-    int are_long;         /* some of them are longer than a code */
+    int are_no_codes;     /* some of them cannot be a code */
     st_plain_field rival; /* the first unit of another kind, if there is one */
-    int has_code;         /* another word is as short as a code */
+    unsigned shapes;      /* the st_code_shape of the units */
+    unsigned codes;       /* that of the other words */
+    int short_words;      /* the other words that are as short as a code */
     int has_durations;    /* some cells are durations by themselves, as 900ms is */
 } next_words;
 
 static void add_word(st_plain_field word, int line, next_words *found) {
     enum { CODE_BYTES = 2 };
     const unsigned kinds = found->kinds & st_units_shared_kinds(found->units > 0 ? found->first : word, word);
+    const unsigned shape = word.length <= CODE_BYTES ? st_code_shape(word.text, word.length) : 0;
     found->words++;
     if (kinds == 0) {
-        found->has_code |= word.length <= CODE_BYTES;
+        found->codes |= shape;
+        found->short_words += shape != 0;
         if (found->units > 0 && found->rival.length == 0 && st_units_shared_kinds(word, word) != 0) found->rival = word;
         return;
     }
@@ -154,7 +159,8 @@ static void add_word(st_plain_field word, int line, next_words *found) {
     found->kinds = kinds;
     found->differ |= !st_units_are_equal(found->first, word);
     found->are_clear |= !st_may_be_label(word);
-    found->are_long |= word.length > CODE_BYTES;
+    found->are_no_codes |= shape == 0;
+    found->shapes |= shape;
 }
 
 /* Counts the units of the first kind that appears, among `kinds`. */
@@ -178,8 +184,15 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
     return found;
 }
 
-/* A line such as "3 errors" among durations is an exception, but uk beside us and hr shows that all are labels. */
-static bool are_units(const next_words *found) { return 2 * found->units > found->numbers && (found->are_long || !found->has_code); }
+/*
+ * A line such as "3 errors" or "5 ok" among ms and s is an exception. But uk beside us and hr shows that all are labels, since it looks like
+ * them. Beside units that are never converted without an option, such as m and w, that takes a tenth of the words.
+ */
+static bool are_units(const next_words *found) {
+    const bool are_alike = !found->are_no_codes && (found->shapes & ~found->codes) == 0;
+    const bool are_codes = are_alike && (found->are_clear || 10 * found->short_words >= found->words);
+    return 2 * found->units > found->numbers && !are_codes;
+}
 
 /* Whether the options make the word after the ranked number of line `at` a label: they group by it, or show it as for `uniq -c`. */
 static int is_label(const st_first_lines *lines, const st_dialect *dialect, int at) {
