@@ -259,3 +259,15 @@ def test_a_short_stray_word_hides_no_other_unit(first, other, stray, count, advi
 
 def test_one_code_shows_that_clear_units_are_labels():
     assert largest("a 900 us\n" * 20 + "b 2 hr\nc 5 uk\n", "-c", 2) == ("900", "")
+
+
+@pytest.mark.parametrize("shown", ["2-", "2", "2,3"])
+def test_a_unit_before_a_label_is_kept_if_it_is_shown(shown):
+    command = "topk", "-k", 1, "-c", 1, "--show", shown
+    assert run(*command, input="900 ms foo\n2 s bar\n", check=0).out.endswith("bar\t2 s\n")
+    assert "--units" in error(*command, input="900 KB foo\n2 GB bar\n", status=1)
+
+
+@pytest.mark.parametrize("counts", ["    900 hours ago\n     20 days ago\n", "900 ms\n20 s\n", "900 ms\n20 s\n5 no unit\n"])
+def test_counts_of_words_that_are_units(counts):
+    assert run("topk", "-k", 1, "-c", 1, "--show", "2-", input=counts, check=0).out.endswith("\t900\n")

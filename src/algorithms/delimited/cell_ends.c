@@ -141,6 +141,8 @@ typedef struct next_words {
     unsigned shapes;      /* the st_code_shape of the units */
     unsigned codes;       /* that of the other words */
     int short_words;      /* the other words that are as short as a code */
+    int have_labels;      /* some units have more words after them */
+    int are_no_counts;    /* some numbers are not aligned as `uniq -c` aligns them */
     int has_durations;    /* some cells are durations by themselves, as 900ms is */
 } next_words;
 
@@ -165,6 +167,7 @@ static void add_word(st_plain_field word, int line, next_words *found) {
 
 /* Counts the units of the first kind that appears, among `kinds`. */
 static next_words count_next_words(const st_first_lines *lines, const st_dialect *dialect, unsigned kinds) {
+    enum { COUNT_WIDTH = 7 };
     const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = dialect->cells.decimal};
     next_words found = {.kinds = kinds};
     for (int at = dialect->has_header; at < lines->count && 2 * (found.words - found.units) < lines->count; at++) {
@@ -178,8 +181,11 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
         if (st_cell_read(&plain, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0) continue;
 
         const st_plain_field word = st_next_word(cell.text + cell.length, end);
+        const int units = found.units;
         found.numbers++;
         if (word.length > 0) add_word(word, at, &found);
+        found.have_labels |= found.units > units && st_words_at(lines, at) > 2;
+        found.are_no_counts |= cell.text + cell.length - st_line_at(lines, at).text != COUNT_WIDTH;
     }
     return found;
 }
@@ -194,11 +200,15 @@ static bool are_units(const next_words *found) {
     return 2 * found->units > found->numbers && !are_codes;
 }
 
-/* Whether the options make the word after the ranked number of line `at` a label: they group by it, or show it as for `uniq -c`. */
-static int is_label(const st_first_lines *lines, const st_dialect *dialect, int at) {
-    const int64_t words = st_words_at(lines, at);
+/*
+ * Whether the options make the word after the ranked number a label: they group by it, or show it as for a count. In "900 ms foo", the
+ * label that is shown is foo, unless the lines are those of `uniq -c`.
+ */
+static int is_label(const st_first_lines *lines, const st_dialect *dialect, const next_words *found) {
+    const int64_t words = st_words_at(lines, found->first_line);
     const int64_t ranked = dialect->column < 0 ? words + dialect->column : dialect->column;
-    for (int i = ranked == 0 ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
+    const bool may_be_count = ranked == 0 && !(found->have_labels && found->are_no_counts);
+    for (int i = may_be_count ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
         if (dialect->columns[i] + (dialect->columns[i] < 0 ? words : 0) == ranked + 1) return 1;
     return 0;
 }
@@ -233,7 +243,7 @@ static void find_units(const st_delimited_options *options, const st_first_lines
     if (!are_units(&found)) return;
 
     const int reads_sizes = options->cells == ST_CELLS_UNITS && (found.kinds & ST_UNIT_SIZE) != 0;
-    if (!reads_sizes && is_label(lines, dialect, found.first_line)) return;
+    if (!reads_sizes && is_label(lines, dialect, &found)) return;
 
     dialect->has_labels = options->cells == ST_CELLS_NUMBERS && options->delimiter == ST_DELIMITER_BLANKS && !found.are_clear;
     if (options->unit != NULL && !reads_sizes)
