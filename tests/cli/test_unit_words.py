@@ -271,3 +271,68 @@ def test_a_unit_before_a_label_is_kept_if_it_is_shown(shown):
 @pytest.mark.parametrize("counts", ["    900 hours ago\n     20 days ago\n", "900 ms\n20 s\n", "900 ms\n20 s\n5 no unit\n"])
 def test_counts_of_words_that_are_units(counts):
     assert run("topk", "-k", 1, "-c", 1, "--show", "2-", input=counts, check=0).out.endswith("\t900\n")
+
+
+@pytest.mark.parametrize(
+    "duration, seconds",
+    [
+        ("1 min 50 s", "110"),
+        ("1 min  5.5 s", "65.5"),
+        ("1 min 50s", "110"),
+        ("0 min 50 s", "50"),
+        ("1 min 60 s", "120"),
+        ("1 h 5 m 2 s", "3902"),
+        ("1 hour, 5 minutes", "3900"),
+        ("1 minute and 5 seconds", "65"),
+        ("1 day, 2:00:00", "93600"),
+    ],
+)
+@pytest.mark.parametrize("label", ["", " done"])
+@pytest.mark.parametrize("other, count", [(None, 1), ("7 s", 2), ("7 s", MANY), ("7 sec", MANY)])
+def test_a_duration_keeps_all_its_parts(duration, seconds, label, other, count):
+    text = f"a {other or duration}{label}\n" * count + f"b {duration}{label}\n"
+    delimiter = ["-d", "blanks"] if other is None and "," in duration else []  # a comma in every line is CSV
+    assert largest(text, "-c", 2, "--header", "no", *delimiter)[0] == seconds
+
+
+@pytest.mark.parametrize("other, count", [("70 s", 1), ("70 s", MANY), ("70 sec", MANY)])
+@pytest.mark.parametrize("duration, seconds", [("1 min 50 s", "110"), ("1 h 2 min and 0 s", "3720")])
+def test_a_position_from_the_end_keeps_earlier_parts(duration, seconds, other, count):
+    assert largest(f"took {other}\n" * count + f"took {duration}\n", "-c", -2)[0] == seconds
+
+
+def test_parts_below_a_header_in_logfmt_and_after_letters():
+    assert largest("name time unit\na 1 min 50 s\nb 1 min 10 s\n", "-c", "time")[0] == "110"
+    assert largest("a=1 t=1 min 50 s b=2\na=2 t=70 s\n", "-c", "t")[0] == "110"
+    assert largest("a 1 h x\n" * MANY + "b 2 h 30 m x\n", "-c", 2)[0] == "2.5"
+
+
+@pytest.mark.parametrize(
+    "text, column, wanted",
+    [
+        ("a 10.5 s 12 ms\nb 11 s 13 ms\n", 2, "11"),
+        ("a 10 s 1200 ms\nb 11 s 13 ms\n", 2, "11"),
+        ("a 10 s 1 s\nb 11 s 13 ms\n", 2, "11"),
+        ("a 10.5 days   3 hours\nb 11 days   4 hours\n", 2, "11"),
+        ("name time unit wait unit\na 10 s 12 ms\nb 11 s 13 ms\n", "time", "11"),
+        ("a 10 s 12 ms\nb 11 s 13 ms\n", -2, "13"),
+        ("a 10.5 s 12 ms\nb 11 s 13 ms\nc - 5 ms\n", -2, "13"),
+        ("up 3 days, 14 min, 2 users\nup 3 days, 4:05, 2 users\nup 2 days, 1 min, 2 users\n" + "up 1 day, 2 users\n" * 4, 2, "3"),
+        ("a 3 days 4:05 x\nb 2 days 5:10 x\n", 2, "3"),
+    ],
+    ids=["fraction", "too long", "same unit", "aligned", "header", "from the end", "from the end with a gap", "uptime", "clock"],
+)
+def test_durations_in_other_columns_are_no_parts(text, column, wanted):
+    assert largest(text, "-c", column)[0] == wanted
+
+
+def test_a_duration_that_is_shown_is_no_part():
+    assert run("topk", "-k", 1, "-c", 2, "--show", 4, input="a 10 s 12 ms\nb 11 s 13 ms\n", check=0).out == "0\t0\t13\t11\n"
+
+
+def test_m_before_seconds_may_be_meters():
+    text = "a 100 m 12 s\nb 400 m 50 s\n"
+    assert "--m-suffix minutes or --m-suffix meters" in error("quantile", "-c", 2, input=text, status=1)
+    assert largest(text, "-c", 2, "--m-suffix", "minutes")[0] == "24050"
+    assert largest(text, "-c", 2, "--m-suffix", "meters")[0] == "400"
+    assert largest(text, "-c", 2, "--units")[0] == str(400 << 20)

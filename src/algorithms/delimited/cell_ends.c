@@ -12,6 +12,7 @@
 
 #include <stdio.h>
 
+#include "delimited/duration_parts.h"
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
 #include "delimited/unit_symbols.h"
@@ -178,9 +179,12 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
         if (!st_first_lines_ranked(dialect, lines, at, &cell) || cell.is_quoted || cell.length == 0) continue;
         found.has_durations |= st_duration_read(cell.text, cell.length, plain.decimal, 0, &value);
         if (!st_is_digit(cell.text[cell.length - 1]) || st_cell_classify(&plain, &cell) != ST_LOOKS_NUMBER) continue;
-        if (st_cell_read(&plain, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0) continue;
 
         const st_plain_field word = st_next_word(cell.text + cell.length, end);
+        const char *stop = word.text + word.length;
+        const bool is_zero = st_cell_read(&plain, cell.text, cell.length, &value, &rest) == ST_CELL_NUMBER && value == 0;
+        if (is_zero && st_part_take(cell.text, &stop, end, plain.decimal) != ST_PART_FITS) continue;
+
         const int units = found.units;
         found.numbers++;
         if (word.length > 0) add_word(word, at, &found);
@@ -191,8 +195,8 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
 }
 
 /*
- * A line such as "3 errors" or "5 ok" among ms and s is an exception. But uk beside us and hr shows that all are labels, since it looks like
- * them. Beside units that are never converted without an option, such as m and w, that takes a tenth of the words.
+ * A line such as "3 errors" or "5 ok" among ms and s is an exception. But uk beside us and hr shows that all are labels, since it looks
+ * like them. Beside units that are never converted without an option, such as m and w, that takes a tenth of the words.
  */
 static bool are_units(const next_words *found) {
     const bool are_alike = !found->are_no_codes && (found->shapes & ~found->codes) == 0;
@@ -230,6 +234,37 @@ static int converts_durations(const st_delimited_options *options, const st_dial
     return are_detected && (found->differ || found->has_durations || dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST);
 }
 
+/*
+ * Decides whether durations beside the ranked one are its parts, as in "1 min 50 s", or other columns, as in "10.5 s 12 ms". They are
+ * columns if most lines have them, and one is no part, or the header or an option names them. A position from the end means the part that
+ * it names if every line has one before it. Returns whether a first line has parts. The ranked cells must be single words.
+ */
+static bool find_parts(const st_first_lines *lines, st_dialect *dialect) {
+    const char decimal = dialect->cells.decimal;
+    int durations = 0, later[ST_PART_CLOCK + 1] = {0}, earlier = 0, earlier_parts = 0, named = 0;
+    for (int at = dialect->has_header; at < lines->count; at++) {
+        const st_plain_field line = st_line_at(lines, at);
+        const char *const end = line.text + line.length;
+        st_plain_field cell;
+        if (!st_first_lines_ranked(dialect, lines, at, &cell)) continue;
+        const st_plain_field unit = st_next_word(cell.text + cell.length, end);
+        if (st_unit_seconds(unit) == 0) continue;
+
+        const char *stop = unit.text + unit.length;
+        const int64_t words = st_words_at(lines, at);
+        durations++;
+        later[st_part_take(cell.text, &stop, end, decimal)]++;
+        earlier += st_part_before(line.text, cell.text) != nullptr;
+        earlier_parts += st_parts_start(line.text, cell.text, end, decimal) < cell.text;
+        named += (dialect->has_header && words == st_words_at(lines, 0)) || is_shown(dialect, dialect->column + 2);
+    }
+    const int followed = durations - later[ST_PART_NONE];
+    const bool are_columns = (2 * followed > durations && later[ST_PART_COLUMN] > 0) || (followed == durations && named == durations);
+    dialect->takes_later_parts = !are_columns && later[ST_PART_CLOCK] == 0;
+    dialect->takes_earlier_parts = dialect->column < 0 && earlier < durations && earlier == earlier_parts;
+    return (dialect->takes_later_parts && later[ST_PART_FITS] > 0) || (dialect->takes_earlier_parts && earlier > 0);
+}
+
 /* If the words after the ranked numbers are their units, sets dialect->next_unit, and extends the cells over them (see unit_words.h). */
 static void find_units(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *takes = &dialect->takes[ST_DIALECT_COLUMNS];
@@ -239,6 +274,12 @@ static void find_units(const st_delimited_options *options, const st_first_lines
     next_words found = count_next_words(lines, dialect, ST_UNIT_DURATION | ST_UNIT_SIZE | ST_UNIT_SYMBOL);
     if (!are_units(&found) && found.rival.length > 0) /* the first unit may be the exception */
         found = count_next_words(lines, dialect, st_units_shared_kinds(found.rival, found.rival));
+
+    /* The parts of a duration are in several units, and are no labels. But "100 m 12 s" may be a distance, which the reader refuses. */
+    const bool are_meters = options->unit != NULL && strcmp(options->unit, "m") == 0;
+    const bool are_durations = are_units(&found) && (found.kinds & ST_UNIT_DURATION) != 0 && may_be_durations(options->cells);
+    const bool has_only_m = !found.differ && found.first.length == 1 && found.first.text[0] == 'm';
+    if (are_durations && !are_meters && find_parts(lines, dialect) && !has_only_m) found.differ = found.are_clear = 1;
     *takes = before;
     if (!are_units(&found)) return;
 
@@ -296,7 +337,7 @@ static void limit_timestamps(const st_delimited_options *options, const st_first
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     const int count = dialect->show_count + dialect->by_count;
     dialect->next_unit[0] = '\0';
-    dialect->is_unit_implied = dialect->has_labels = 0;
+    dialect->is_unit_implied = dialect->has_labels = dialect->takes_later_parts = dialect->takes_earlier_parts = 0;
     if (dialect->is_placed) find_units(options, lines, dialect);
     if (dialect->delimiter != ' ' || dialect->is_placed) return;
     const int64_t most = dialect->fields;

@@ -216,22 +216,25 @@ static int read_joined(const st_text_chunk *chunk, const st_record_rules *rules,
  * Given that *cell is a number, with the value *value: extends the cell over its next word if that is a unit, and parses it again. Returns
  * ST_CELL_NUMBER, ST_CELL_OTHER_UNIT, or ST_CELL_TEXT if the column needs a unit and the word is none.
  */
-static int read_with_unit(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char *cell, size_t *length,
+static int read_with_unit(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
                           double *value, uint32_t *rest) {
     const char *record;
     size_t size;
     st_text_chunk_record(chunk, rules, row, &record, &size);
-    const char *const stop = st_unit_end(rules->dialect, cell + *length, record + size);
-    if (stop == cell + *length || *value == 0) return ST_CELL_NUMBER; /* zero is the same in every unit */
+    const st_plain_field all = st_unit_cell(rules->dialect, (st_plain_field){.text = *cell, .length = *length}, record, record + size);
+    if (all.length == *length) return ST_CELL_NUMBER;
+    const st_plain_field word = st_next_word(*cell + *length, all.text + all.length);
+    const bool has_parts = all.text < *cell || word.text + word.length < all.text + all.length;
+    if (*value == 0 && !has_parts) return ST_CELL_NUMBER; /* zero is the same in every unit */
 
     const double number = *value;
-    const st_plain_field word = st_next_word(cell + *length, stop);
-    *length = (size_t)(stop - cell);
+    *cell = all.text;
+    *length = all.length;
     if (st_units_shared_kinds(word, word) == 0) return ST_CELL_TEXT;
-    if (read_cell(rules, cell, *length, value, rest) == ST_CELL_NUMBER) return ST_CELL_NUMBER;
+    if (read_cell(rules, *cell, *length, value, rest) == ST_CELL_NUMBER) return ST_CELL_NUMBER;
     *value = number;
     *rest = 0;
-    return st_convert_duration(rules->dialect, cell, *length, value) ? ST_CELL_NUMBER : ST_CELL_OTHER_UNIT;
+    return st_convert_duration(rules->dialect, *cell, *length, value) ? ST_CELL_NUMBER : ST_CELL_OTHER_UNIT;
 }
 
 int st_text_chunk_number(const st_text_chunk *chunk, const st_record_rules *rules, size_t row, const char **cell, size_t *length,
@@ -256,7 +259,7 @@ int st_text_chunk_number(const st_text_chunk *chunk, const st_record_rules *rule
         /* The cell was extended over further words, which may be other text. Try its first word by itself. */
         st_text_chunk_field(chunk, rules, row, dialect->column, ST_TAKES_FIELD, cell, length);
         kind = read_cell(rules, *cell, *length, value, rest);
-        if (kind == ST_CELL_NUMBER && dialect->next_unit[0] != '\0') kind = read_with_unit(chunk, rules, row, *cell, length, value, rest);
+        if (kind == ST_CELL_NUMBER && dialect->next_unit[0] != '\0') kind = read_with_unit(chunk, rules, row, cell, length, value, rest);
     }
 
     return is_null(rules, *cell, *length, kind, *value, *rest) ? ST_CELL_MISSING : kind;

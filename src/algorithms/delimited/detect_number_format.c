@@ -80,6 +80,7 @@ int st_is_below_1(const st_plain_field *field) {
 
 /* In whitespace-delimited text without a header, the last field may have text after its number, as in "3 web1". Cuts off that text. */
 static void cut_trailing_text(const st_dialect *dialect, st_plain_field *field) {
+    if (dialect->takes_later_parts && st_duration_read(field->text, field->length, dialect->cells.decimal, 0, &(double){0})) return;
     const char *blank = dialect->delimiter == ' ' && !dialect->has_header ? memchr(field->text, ' ', field->length) : NULL;
     const int kind = blank != NULL ? st_cell_classify(&dialect->cells, field) : ST_LOOKS_NUMBER;
     if (kind == ST_LOOKS_NAME || kind == ST_LOOKS_DATE) field->length = (size_t)(blank - field->text);

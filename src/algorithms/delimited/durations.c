@@ -150,7 +150,8 @@ static int read_parts(cursor *in) {
         const int unit = find_unit(name, (size_t)(in->at - name));
         if (unit < 0 || !add(in, digits, length, unit)) return 0;
         take(in, ',');
-        take(in, ' ');
+        while (take(in, ' ')) continue;
+        if (in->end - in->at > 4 && memcmp(in->at, "and ", 4) == 0) in->at += 4;
     }
     return 1;
 }
@@ -190,6 +191,7 @@ int st_duration_has_words(const char *text, size_t length) {
     if (memchr(text, ' ', length) == NULL || !st_duration_read(text, length, '.', 0, &value)) return 0;
     for (size_t i = 1; i + 1 < length; i++) {
         const int is_letter = text[i] == ' ' && is_digit(text[i - 1]) && !is_digit(text[i + 1]);
+        if (text[i] == ' ' && text[i + 1] == ' ' && !is_digit(text[i - 1])) return 0; /* another column may follow */
         if (is_letter && (i + 3 >= length || lower(text[i + 2]) < 'a' || lower(text[i + 3]) < 'a')) return 0;
     }
     return 1;

@@ -136,7 +136,7 @@ int st_first_lines_ranked(const st_dialect *dialect, const st_first_lines *lines
     if (is_found && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST && !cell->is_quoted)
         cell->length = (size_t)(fields.record + fields.length - cell->text);
     if (is_found && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_UNIT && !cell->is_quoted && cell->length > 0)
-        cell->length = (size_t)(st_unit_end(dialect, cell->text + cell->length, fields.record + fields.length) - cell->text);
+        *cell = st_unit_cell(dialect, *cell, fields.record, fields.record + fields.length);
     return is_found;
 }
 

@@ -4,6 +4,7 @@
  *
  *     2024-03-01T12:00:00Z router: at=info path="/a b" service=18ms
  */
+#include "delimited/duration_parts.h"
 #include "delimited/log_scan.h"
 #include "delimited/unit_words.h"
 
@@ -44,8 +45,8 @@ static const char *read_value(const char *at, const char *end, st_log_value *val
     return stop;
 }
 
-/* Extends a bare number over the unit that follows it as a separate word: took=30 ms. */
-static void take_unit(st_log_value *value, bool reads_sizes) {
+/* Extends a bare number over the unit that follows it as a separate word, and over further parts: took=30 ms, took=1 min 50 s. */
+static void take_unit(st_log_value *value, const char *end, bool reads_sizes) {
     const char *const stop = value->text + value->length;
     if (value->kind != ST_LOG_BARE || *stop != ' ' || stop[-1] < '0' || stop[-1] > '9') return;
     st_plain_field word = {.text = stop + 1};
@@ -53,7 +54,7 @@ static void take_unit(st_log_value *value, bool reads_sizes) {
     /* Without ST_CELLS_UNITS, a number of bytes or bits can still be read as it is. */
     const double least_bytes = reads_sizes ? 0 : 1;
     const int is_unit = word.text[word.length] != '=' && (st_unit_seconds(word) != 0 || st_unit_bytes(word) > least_bytes);
-    if (is_unit) value->length += 1 + (uint32_t)word.length;
+    if (is_unit) value->length = (uint32_t)(st_parts_end(value->text, word.text + word.length, end, '.') - value->text);
 }
 
 int st_logfmt_line_read(const st_log_fields *fields, const char *at, const char *end, st_log_keys *keys, st_log_value *values) {
@@ -69,7 +70,7 @@ int st_logfmt_line_read(const st_log_fields *fields, const char *at, const char 
             at = *key == '"' ? st_log_read_string(key, end, &value) : key;
         } else if ((at = read_value(at + 1, end, &value)) != NULL) {
             const st_log_set named = st_log_fields_named(fields, key, length);
-            if (named != 0) take_unit(&value, fields->reads_sizes);
+            if (named != 0) take_unit(&value, end, fields->reads_sizes);
             st_log_store(values, named, value);
             if (keys != NULL) st_log_keys_add(keys, key, length);
             pairs++;

@@ -235,8 +235,16 @@ static inline const char *find_field_end(const st_dialect *dialect, const char *
     return find_blank(stop, end);
 }
 
-/* Narrows *text and *length from a whitespace-delimited record to its field at `position`. Returns 0 if there is no such field. */
-static int find_whitespace_field(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
+/* Extends the ranked word *text to its cell, in the record [record, end). */
+static void take_unit(const st_dialect *dialect, const char *record, const char *end, const char **text, size_t *length) {
+    const st_plain_field cell = st_unit_cell(dialect, (st_plain_field){.text = *text, .length = *length}, record, end);
+    *text = cell.text;
+    *length = cell.length;
+}
+
+/* Narrows *text and *length from the rest of `record` to its whitespace-delimited field at `position`. Returns 0 if there is none. */
+static int find_whitespace_field(const st_dialect *dialect, int64_t position, int takes, const char *record, const char **text,
+                                 size_t *length) {
     const char *at = *text;
     const char *end = at + *length;
     while (end > at && st_is_blank(end[-1])) end--;
@@ -262,8 +270,8 @@ static int find_whitespace_field(const st_dialect *dialect, int64_t position, in
     /* Extend the field over the other words of a timestamp, a duration, or a number with a unit. */
     if (takes != ST_TAKES_DURATION && takes != ST_TAKES_UNIT) stop = st_timestamp_end(dialect, takes, at, stop, end);
     if (takes == ST_TAKES_DURATION) stop = at + st_duration_end(at, (size_t)(end - at), (size_t)(stop - at));
-    if (takes == ST_TAKES_UNIT) stop = st_unit_end(dialect, stop, end);
     *length = (size_t)(stop - at);
+    if (takes == ST_TAKES_UNIT) take_unit(dialect, record, end, text, length);
     return 1;
 }
 
@@ -298,6 +306,7 @@ static const char *find_from_end(const st_dialect *dialect, const char *start, c
  * Returns 0 if there is no such field.
  */
 static inline int count_words(const st_dialect *dialect, int64_t position, int takes, const char **text, size_t *length) {
+    const char *const record = *text;
     if (position < 0) {
         const char *const end = *text + *length;
         const char *const start = find_from_end(dialect, *text, end, -position);
@@ -307,7 +316,7 @@ static inline int count_words(const st_dialect *dialect, int64_t position, int t
         position = 0;
     }
 
-    return find_whitespace_field(dialect, position, takes, text, length);
+    return find_whitespace_field(dialect, position, takes, record, text, length);
 }
 
 /*
@@ -327,7 +336,7 @@ __attribute__((noinline)) static int find_aligned_field(const st_dialect *dialec
     const char *const end = *text + *length;
     st_aligned_field(&dialect->alignment, position, text, length);
     if (!take_cell(*text, *length, end, takes, text, length)) return 0;
-    if (takes == ST_TAKES_UNIT) *length = (size_t)(st_unit_end(dialect, *text + *length, end) - *text);
+    if (takes == ST_TAKES_UNIT) take_unit(dialect, *text, end, text, length);
     return 1;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "delimited/date_fields.h"
+#include "delimited/duration_parts.h"
 #include "delimited/durations.h"
 #include "delimited/size_units.h"
 #include "delimited/unit_symbols.h"
@@ -106,7 +107,8 @@ static bool is_stray(const st_dialect *dialect, st_plain_field first, st_plain_f
     return !has_remark && !may_be_labels(dialect, first, word);
 }
 
-const char *st_unit_end(const st_dialect *dialect, const char *stop, const char *end) {
+/* Returns the end of the cell of a ranked word that ends at `stop`. That is `stop`, or its unit's end. */
+static const char *find_unit_end(const st_dialect *dialect, const char *stop, const char *end) {
     const st_plain_field word = st_next_word(stop, end), first = st_next_unit(dialect);
     if (!st_is_digit(stop[-1]) || word.length == 0) return stop;
     if (is_same_word(word, first)) return dialect->is_unit_implied ? stop : word.text + word.length;
@@ -119,14 +121,27 @@ const char *st_unit_end(const st_dialect *dialect, const char *stop, const char 
     return word.text + word.length;
 }
 
+st_plain_field st_unit_cell(const st_dialect *dialect, st_plain_field number, const char *record, const char *end) {
+    const char *start = number.text, *stop = number.text + number.length;
+    if (dialect->takes_earlier_parts) start = st_parts_start(record, start, end, dialect->cells.decimal);
+
+    const st_plain_field unit = st_next_word(stop, end);
+    const char *const unit_end = unit.text + unit.length;
+    const bool may_go_on = dialect->takes_later_parts && st_is_digit(stop[-1]);
+    const char *const last = may_go_on ? st_parts_end(start, unit_end, end, dialect->cells.decimal) : unit_end;
+    stop = start < number.text || last > unit_end ? last : find_unit_end(dialect, stop, end);
+    return (st_plain_field){.text = start, .length = (size_t)(stop - start)};
+}
+
 int st_convert_duration(const st_dialect *dialect, const char *cell, size_t length, double *value) {
     const st_plain_field number = st_next_word(cell, cell + length), word = st_next_word(number.text + number.length, cell + length);
     const bool is_in_seconds = dialect->cells.cells == ST_CELLS_DURATIONS;
     const st_plain_field unit = is_in_seconds ? (st_plain_field){.text = "s", .length = 1} : st_next_unit(dialect);
     const double from = st_unit_seconds(word), to = st_unit_seconds(unit);
     if (from == 0 || to == 0 || (!is_in_seconds && dialect->cells.cells != ST_CELLS_NUMBERS)) return 0;
-    if (dialect->cells.measure == 'm') return 0; /* the options say that m is meters */
-    if (dialect->is_unit_implied && st_may_be_label(word) && st_may_be_label(unit)) return 0;
+    if (dialect->cells.measure == 'm') return 0;                                          /* the options say that m is meters */
+    const bool is_clear = word.text + word.length < cell + length && unit.text[0] != 'm'; /* it has several parts, and no meters */
+    if (dialect->is_unit_implied && !is_clear && st_may_be_label(word) && st_may_be_label(unit)) return 0;
 
     /* A power of ten is applied while parsing, which rounds only once. That parser takes no exponent, and at most 19 digits. */
     int scale = 0;

@@ -43,8 +43,9 @@ static inline st_plain_field st_next_unit(const st_dialect *dialect) {
     return (st_plain_field){.text = dialect->next_unit, .length = strlen(dialect->next_unit)};
 }
 
-/* Returns the end of the cell of a ranked word that ends at `stop`, in a record that ends at `end`. That is `stop`, or its unit's end. */
-const char *st_unit_end(const st_dialect *dialect, const char *stop, const char *end);
+/* Returns the cell of a ranked word in the record [record, end): the word, with its unit and the other parts of a duration if they count.
+ */
+st_plain_field st_unit_cell(const st_dialect *dialect, st_plain_field number, const char *record, const char *end);
 
 /*
  * Converts a cell of a number and a unit of time to the unit of its column. *value must be the number. Returns 0 if the column has no
