@@ -336,3 +336,18 @@ def test_m_before_seconds_may_be_meters():
     assert largest(text, "-c", 2, "--m-suffix", "minutes")[0] == "24050"
     assert largest(text, "-c", 2, "--m-suffix", "meters")[0] == "400"
     assert largest(text, "-c", 2, "--units")[0] == str(400 << 20)
+
+
+@pytest.mark.parametrize("other", ["4:05", "2 s"])
+def test_one_other_column_leaves_the_parts_on(other):
+    assert largest(f"a 70 s x y\nb 80 s x y\nc 90 s {other}\nd 1 min 50 s\n", "-c", 2)[0] == "110"
+
+
+def test_a_position_names_a_part_only_where_it_is_clear():
+    assert run("topk", "-k", 1, "-c", 2, "--show", 4, input="a 70 s x y\nb 1 min 50 s\n", check=0).out.endswith("\t1 min 50 s\n")
+    assert largest("a x y 5 s\nb 1 min 50 s\n", "-c", 4)[0] == "50"
+
+
+@pytest.mark.parametrize("column", ["4:05", "12:30:01", "3 s", "2 min 10 s"])
+def test_parts_before_another_column_of_times(column):
+    assert largest(f"a 70 s {column}\nb 1 min 50 s {column}\n", "-c", 2)[0] == "110"

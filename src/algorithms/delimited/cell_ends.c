@@ -241,7 +241,8 @@ static int converts_durations(const st_delimited_options *options, const st_dial
  */
 static bool find_parts(const st_first_lines *lines, st_dialect *dialect) {
     const char decimal = dialect->cells.decimal;
-    int durations = 0, later[ST_PART_CLOCK + 1] = {0}, earlier = 0, earlier_parts = 0, named = 0;
+    int durations = 0, earlier = 0, earlier_parts = 0, named = 0;
+    int later[ST_PART_CLOCK + 1] = {0}, longest[ST_PART_CLOCK + 1] = {0};
     for (int at = dialect->has_header; at < lines->count; at++) {
         const st_plain_field line = st_line_at(lines, at);
         const char *const end = line.text + line.length;
@@ -253,13 +254,18 @@ static bool find_parts(const st_first_lines *lines, st_dialect *dialect) {
         const char *stop = unit.text + unit.length;
         const int64_t words = st_words_at(lines, at);
         durations++;
-        later[st_part_take(cell.text, &stop, end, decimal)]++;
+        const st_part part = st_part_take(cell.text, &stop, end, decimal);
+        const int run = st_parts_count(cell.text, end);
+        later[part]++;
+        if (run > longest[part]) longest[part] = run;
         earlier += st_part_before(line.text, cell.text) != nullptr;
         earlier_parts += st_parts_start(line.text, cell.text, end, decimal) < cell.text;
         named += (dialect->has_header && words == st_words_at(lines, 0)) || is_shown(dialect, dialect->column + 2);
     }
+    const bool has_longer_parts = longest[ST_PART_FITS] > longest[ST_PART_COLUMN]; /* as "1 min 50 s 4 s" below "70 s 3 s" */
     const int followed = durations - later[ST_PART_NONE];
-    const bool are_columns = (2 * followed > durations && later[ST_PART_COLUMN] > 0) || (followed == durations && named == durations);
+    const bool are_columns =
+        (2 * followed > durations && later[ST_PART_COLUMN] > 0 && !has_longer_parts) || (followed == durations && named == durations);
     dialect->takes_later_parts = !are_columns && later[ST_PART_CLOCK] == 0;
     dialect->takes_earlier_parts = dialect->column < 0 && earlier < durations && earlier == earlier_parts;
     return (dialect->takes_later_parts && later[ST_PART_FITS] > 0) || (dialect->takes_earlier_parts && earlier > 0);

@@ -38,7 +38,7 @@ st_part st_part_take(const char *start, const char **stop, const char *end, char
     double part, sum;
     if (!st_duration_read(at, (size_t)(next - at), decimal, 0, &part)) return ST_PART_NONE;
     if (colon != nullptr && memchr(colon + 1, ':', (size_t)(next - colon - 1)) == nullptr)
-        return **stop == ',' ? ST_PART_CLOCK : ST_PART_COLUMN;
+        return **stop == ',' ? ST_PART_CLOCK : ST_PART_NONE;
 
     /* Rounding may print "1 min 60 s". */
     if (part > limit || has_fraction(start, *stop, decimal) || !st_duration_read(start, (size_t)(next - start), decimal, 0, &sum))
@@ -50,6 +50,15 @@ st_part st_part_take(const char *start, const char **stop, const char *end, char
 const char *st_parts_end(const char *start, const char *stop, const char *end, char decimal) {
     while (st_part_take(start, &stop, end, decimal) == ST_PART_FITS) continue;
     return stop;
+}
+
+int st_parts_count(const char *at, const char *end) {
+    for (int count = 0;; count++) {
+        const st_plain_field number = st_next_word(at, end), unit = st_next_word(number.text + number.length, end);
+        if (number.length == 0 || !st_is_digit(number.text[0]) || st_unit_seconds(unit) == 0) return count;
+        at = unit.text + unit.length;
+        at += at < end && *at == ',';
+    }
 }
 
 /* Returns the word that ends before `at`, without trailing punctuation. */

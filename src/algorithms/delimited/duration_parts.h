@@ -3,7 +3,10 @@
 #ifndef ST_DELIMITED_DURATION_PARTS_H
 #define ST_DELIMITED_DURATION_PARTS_H
 
-/* What follows a duration. A part is less than one of the unit before it, and follows a whole number. Any other duration is a column. */
+/*
+ * What follows a duration. A part is less than one of the unit before it, and follows a whole number. Any other duration is a column,
+ * but a clock such as 4:05 is neither.
+ */
 typedef enum st_part { ST_PART_NONE, ST_PART_FITS, ST_PART_COLUMN, ST_PART_CLOCK } st_part;
 
 /*
@@ -14,6 +17,9 @@ st_part st_part_take(const char *start, const char **stop, const char *end, char
 
 /* Returns the end of all the parts that follow the number and unit in [start, stop). */
 const char *st_parts_end(const char *start, const char *stop, const char *end, char decimal);
+
+/* Returns how many numbers with a unit of time begin [at, end), whether they are parts or columns. */
+int st_parts_count(const char *at, const char *end);
 
 /* Returns the start of the number that stands with a unit of time before the word at `word`, or nullptr if there is none. */
 const char *st_part_before(const char *record, const char *word);
