@@ -351,3 +351,17 @@ def test_a_position_names_a_part_only_where_it_is_clear():
 @pytest.mark.parametrize("column", ["4:05", "12:30:01", "3 s", "2 min 10 s"])
 def test_parts_before_another_column_of_times(column):
     assert largest(f"a 70 s {column}\nb 1 min 50 s {column}\n", "-c", 2)[0] == "110"
+
+
+@pytest.mark.parametrize("width, count, options", [(4, 900, []), (4, 12900, []), (7, 123456789, []), (1, 900, ["-d", "blanks"])])
+@pytest.mark.parametrize("unit", ["weeks", "months"])
+def test_counts_of_phrases(width, count, options, unit):
+    text = f"{count:{width}} seconds ago\n{20:{width}} days ago\n{3:{width}} {unit} ago\n"
+    assert run("topk", "-k", 1, "-c", 1, "--show", "2-", *options, input=text, check=0).out == f"0\t0\tseconds ago\t{count}\n"
+
+
+@pytest.mark.parametrize("width", [4, 7])
+@pytest.mark.parametrize("number, unit", [("900", "ms"), ("90.5", "seconds")])
+def test_aligned_durations_are_no_counts(width, number, unit):
+    text = f"{number:>{width}} {unit} foo\n{2:{width}} min bar\n"
+    assert run("topk", "-k", 1, "-c", 1, "--show", "2-", input=text, check=0).out.endswith("bar\t2 min\n")

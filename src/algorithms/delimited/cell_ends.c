@@ -143,7 +143,8 @@ typedef struct next_words {
     unsigned codes;       /* that of the other words */
     int short_words;      /* the other words that are as short as a code */
     int have_labels;      /* some units have more words after them */
-    int are_no_counts;    /* some numbers are not aligned as `uniq -c` aligns them */
+    int are_no_counts;    /* some numbers have a fraction, or a unit that begins no phrase, such as ms */
+    int are_unaligned;    /* some numbers are not aligned as `uniq -c` aligns them */
     int has_durations;    /* some cells are durations by themselves, as 900ms is */
 } next_words;
 
@@ -163,12 +164,18 @@ static void add_word(st_plain_field word, int line, next_words *found) {
     found->differ |= !st_units_are_equal(found->first, word);
     found->are_clear |= !st_may_be_label(word);
     found->are_no_codes |= shape == 0;
+    found->are_no_counts |= word.length <= strlen("sec") && st_code_shape(word.text, word.length) == 0;
     found->shapes |= shape;
+}
+
+/* Whether a number is aligned as by `uniq -c`, which pads it to 7 characters in GNU's version, and to 4 in that of BSD and macOS. */
+static bool is_aligned_count(st_plain_field line, st_plain_field number) {
+    const size_t width = (size_t)(number.text - line.text) + number.length;
+    return width == 7 || width == 4 || (width > 4 && number.text == line.text);
 }
 
 /* Counts the units of the first kind that appears, among `kinds`. */
 static next_words count_next_words(const st_first_lines *lines, const st_dialect *dialect, unsigned kinds) {
-    enum { COUNT_WIDTH = 7 };
     const st_cell_rules plain = {.cells = ST_CELLS_NUMBERS, .decimal = dialect->cells.decimal};
     next_words found = {.kinds = kinds};
     for (int at = dialect->has_header; at < lines->count && 2 * (found.words - found.units) < lines->count; at++) {
@@ -189,7 +196,8 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
         found.numbers++;
         if (word.length > 0) add_word(word, at, &found);
         found.have_labels |= found.units > units && st_words_at(lines, at) > 2;
-        found.are_no_counts |= cell.text + cell.length - st_line_at(lines, at).text != COUNT_WIDTH;
+        found.are_no_counts |= memchr(cell.text, plain.decimal, cell.length) != nullptr;
+        found.are_unaligned |= !is_aligned_count(st_line_at(lines, at), cell);
     }
     return found;
 }
@@ -206,12 +214,13 @@ static bool are_units(const next_words *found) {
 
 /*
  * Whether the options make the word after the ranked number a label: they group by it, or show it as for a count. In "900 ms foo", the
- * label that is shown is foo, unless the lines are those of `uniq -c`.
+ * label that is shown is foo, unless the numbers may be counts, and are aligned as by `uniq -c` or the options ask for labels.
  */
-static int is_label(const st_first_lines *lines, const st_dialect *dialect, const next_words *found) {
+static int is_label(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect, const next_words *found) {
     const int64_t words = st_words_at(lines, found->first_line);
     const int64_t ranked = dialect->column < 0 ? words + dialect->column : dialect->column;
-    const bool may_be_count = ranked == 0 && !(found->have_labels && found->are_no_counts);
+    const bool are_counts = !found->are_no_counts && (!found->are_unaligned || options->delimiter == ST_DELIMITER_BLANKS);
+    const bool may_be_count = ranked == 0 && (!found->have_labels || are_counts);
     for (int i = may_be_count ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
         if (dialect->columns[i] + (dialect->columns[i] < 0 ? words : 0) == ranked + 1) return 1;
     return 0;
@@ -290,7 +299,7 @@ static void find_units(const st_delimited_options *options, const st_first_lines
     if (!are_units(&found)) return;
 
     const int reads_sizes = options->cells == ST_CELLS_UNITS && (found.kinds & ST_UNIT_SIZE) != 0;
-    if (!reads_sizes && is_label(lines, dialect, &found)) return;
+    if (!reads_sizes && is_label(options, lines, dialect, &found)) return;
 
     dialect->has_labels = options->cells == ST_CELLS_NUMBERS && options->delimiter == ST_DELIMITER_BLANKS && !found.are_clear;
     if (options->unit != NULL && !reads_sizes)
