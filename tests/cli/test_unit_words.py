@@ -365,3 +365,31 @@ def test_counts_of_phrases(width, count, options, unit):
 def test_aligned_durations_are_no_counts(width, number, unit):
     text = f"{number:>{width}} {unit} foo\n{2:{width}} min bar\n"
     assert run("topk", "-k", 1, "-c", 1, "--show", "2-", input=text, check=0).out.endswith("bar\t2 min\n")
+
+
+@pytest.mark.parametrize(
+    "text, column, wanted",
+    [
+        ("a    3 s    12 ms\nb    2 s   900 ms\n", 2, "3"),
+        ("a 3 s    12 ms\nb 2 s    -\nc 2 s    -\n", 2, "3"),
+        ("a  30 days   12:30:01  ok\nb  12 days   09:10:11  ok\n", 2, "30"),
+        ("a 30 days 12 ms\nb 12 days 90 ms\n", 2, "30"),
+        ("a 300 ms 12 us\nb 200 ms 900 us\n", 2, "300"),
+        ("name total wait\na 3 s 12 ms\nb 2 s 900 ms\n", "total", "3"),
+        ("name total wait\na 3 min 12 s\nb 2 min 9 s\n", "total", "3"),
+        ("a - 13 ms\nb 10 s 12 ms\nc 11 s 12 ms\n", -2, "13"),
+    ],
+    ids=["wide gap", "rare", "clock", "days", "microseconds", "header", "header of minutes", "after a missing value"],
+)
+def test_columns_that_would_fit_as_parts(text, column, wanted):
+    assert largest(text, "-c", column)[0] == wanted
+
+
+@pytest.mark.parametrize("unit, last", [("s", ""), ("sec", ""), ("s", "c 1 s -\n")])
+def test_milliseconds_after_seconds_may_be_a_column(unit, last):
+    text = f"a 3 {unit} 250 ms x\nb 2 {unit} 900 ms x\n{last}"
+    assert "one duration or two columns" in error("quantile", "-c", 2, input=text, status=1)
+    assert largest(text, "-c", 2, "--m-suffix", "minutes")[0] == "3.25"
+    assert largest(text, "-c", 2, "--delimiter", "blanks")[0] == "3"
+    assert run("topk", "-k", 1, "-c", 2, "--show", 4, input=text, check=0).out.endswith("\t3\n")
+    assert largest(text + "d 900 ms x\n", "-c", 2)[0] == "3.25"

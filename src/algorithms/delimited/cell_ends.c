@@ -243,14 +243,35 @@ static int converts_durations(const st_delimited_options *options, const st_dial
     return are_detected && (found->differ || found->has_durations || dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_REST);
 }
 
+/* Whether the duration in [start, stop) ends in a unit that is shorter than a second. */
+static bool is_subsecond(const char *start, const char *stop) {
+    const double seconds = st_last_unit_seconds(start, stop);
+    return seconds > 0 && seconds < 1;
+}
+
+/* Whether a missing value, such as a dash, stands before the ranked word of line `at`, which is counted from the end. */
+static bool follows_gap(const st_first_lines *lines, const st_dialect *dialect, int at) {
+    if (dialect->column >= 0) return false;
+    const st_plain_field word = st_field_at(dialect, lines, at, dialect->column - 1);
+    return word.length > 0 && st_cell_is_missing(word.text, word.length);
+}
+
+/* Whether the header has a name for each word of line `at`, or for each of its `run` durations, as "name total wait" has. */
+static bool has_name_for_each(const st_first_lines *lines, const st_dialect *dialect, int at, int run) {
+    if (!dialect->has_header) return false;
+    const int64_t unnamed = st_words_at(lines, at) - st_words_at(lines, 0);
+    const st_plain_field next = st_field_at(dialect, lines, 0, dialect->column + 1);
+    return unnamed == 0 || (unnamed == run && (next.length < strlen("unit") || memcmp(next.text + 1, "nit", strlen("nit")) != 0));
+}
+
 /*
  * Decides whether durations beside the ranked one are its parts, as in "1 min 50 s", or other columns, as in "10.5 s 12 ms". They are
  * columns if most lines have them, and one is no part, or the header or an option names them. A position from the end means the part that
  * it names if every line has one before it. Returns whether a first line has parts. The ranked cells must be single words.
  */
-static bool find_parts(const st_first_lines *lines, st_dialect *dialect) {
+static bool find_parts(const st_delimited_options *options, const st_first_lines *lines, const next_words *found, st_dialect *dialect) {
     const char decimal = dialect->cells.decimal;
-    int durations = 0, earlier = 0, earlier_parts = 0, named = 0;
+    int durations = 0, earlier = 0, earlier_parts = 0, named = 0, subseconds = 0;
     int later[ST_PART_CLOCK + 1] = {0}, longest[ST_PART_CLOCK + 1] = {0};
     for (int at = dialect->has_header; at < lines->count; at++) {
         const st_plain_field line = st_line_at(lines, at);
@@ -261,20 +282,27 @@ static bool find_parts(const st_first_lines *lines, st_dialect *dialect) {
         if (st_unit_seconds(unit) == 0) continue;
 
         const char *stop = unit.text + unit.length;
-        const int64_t words = st_words_at(lines, at);
         durations++;
         const st_part part = st_part_take(cell.text, &stop, end, decimal);
         const int run = st_parts_count(cell.text, end);
         later[part]++;
         if (run > longest[part]) longest[part] = run;
-        earlier += st_part_before(line.text, cell.text) != nullptr;
+        subseconds += part == ST_PART_FITS && is_subsecond(cell.text, stop);
+        earlier += st_part_before(line.text, cell.text) != nullptr || (st_unit_seconds(unit) < 1 && follows_gap(lines, dialect, at));
         earlier_parts += st_parts_start(line.text, cell.text, end, decimal) < cell.text;
-        named += (dialect->has_header && words == st_words_at(lines, 0)) || is_shown(dialect, dialect->column + 2);
+        named += has_name_for_each(lines, dialect, at, run) || is_shown(dialect, dialect->column + 2);
     }
     const bool has_longer_parts = longest[ST_PART_FITS] > longest[ST_PART_COLUMN]; /* as "1 min 50 s 4 s" below "70 s 3 s" */
     const int followed = durations - later[ST_PART_NONE];
-    const bool are_columns =
+    bool are_columns =
         (2 * followed > durations && later[ST_PART_COLUMN] > 0 && !has_longer_parts) || (followed == durations && named == durations);
+
+    /* Milliseconds in line after line are a column, as in "30 days 12 ms". After seconds, they may be either, and the options must say. */
+    if (!are_columns && subseconds == followed && 2 * followed > durations && (followed == durations || !found->differ)) {
+        are_columns = found->differ || st_unit_seconds(found->first) != 1 || named == durations ||
+                      (options->cells == ST_CELLS_NUMBERS && options->delimiter == ST_DELIMITER_BLANKS);
+        dialect->doubts_parts = !are_columns && options->cells == ST_CELLS_NUMBERS;
+    }
     dialect->takes_later_parts = !are_columns && later[ST_PART_CLOCK] == 0;
     dialect->takes_earlier_parts = dialect->column < 0 && earlier < durations && earlier == earlier_parts;
     return (dialect->takes_later_parts && later[ST_PART_FITS] > 0) || (dialect->takes_earlier_parts && earlier > 0);
@@ -294,7 +322,8 @@ static void find_units(const st_delimited_options *options, const st_first_lines
     const bool are_meters = options->unit != NULL && strcmp(options->unit, "m") == 0;
     const bool are_durations = are_units(&found) && (found.kinds & ST_UNIT_DURATION) != 0 && may_be_durations(options->cells);
     const bool has_only_m = !found.differ && found.first.length == 1 && found.first.text[0] == 'm';
-    if (are_durations && !are_meters && find_parts(lines, dialect) && !has_only_m) found.differ = found.are_clear = 1;
+    if (are_durations && !are_meters && find_parts(options, lines, &found, dialect) && !has_only_m) found.differ = found.are_clear = 1;
+    dialect->doubts_parts &= before == ST_TAKES_FIELD; /* spelled units that end the line are one duration */
     *takes = before;
     if (!are_units(&found)) return;
 
@@ -306,7 +335,7 @@ static void find_units(const st_delimited_options *options, const st_first_lines
         snprintf(dialect->next_unit, sizeof dialect->next_unit, "%s", options->unit);
     else
         snprintf(dialect->next_unit, sizeof dialect->next_unit, "%.*s", (int)found.first.length, found.first.text);
-    dialect->is_unit_implied = !reads_sizes && !converts_durations(options, dialect, &found);
+    dialect->is_unit_implied = !reads_sizes && (dialect->doubts_parts || !converts_durations(options, dialect, &found));
     if (before == ST_TAKES_FIELD) *takes = ST_TAKES_UNIT;
 }
 
@@ -352,7 +381,7 @@ static void limit_timestamps(const st_delimited_options *options, const st_first
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     const int count = dialect->show_count + dialect->by_count;
     dialect->next_unit[0] = '\0';
-    dialect->is_unit_implied = dialect->has_labels = dialect->takes_later_parts = dialect->takes_earlier_parts = 0;
+    dialect->is_unit_implied = dialect->has_labels = dialect->takes_later_parts = dialect->takes_earlier_parts = dialect->doubts_parts = 0;
     if (dialect->is_placed) find_units(options, lines, dialect);
     if (dialect->delimiter != ' ' || dialect->is_placed) return;
     const int64_t most = dialect->fields;

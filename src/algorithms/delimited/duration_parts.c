@@ -10,8 +10,7 @@
 static const char JOINER[] = " and ";
 enum { JOINER_BYTES = sizeof JOINER - 1 };
 
-/* Returns the seconds in the unit that ends [start, stop), or 0 if there is none. */
-static double last_unit_seconds(const char *start, const char *stop) {
+double st_last_unit_seconds(const char *start, const char *stop) {
     const char *at = stop;
     while (at > start && (unsigned char)at[-1] >= 'A') at--;
     return st_unit_seconds((st_plain_field){.text = at, .length = (size_t)(stop - at)});
@@ -26,9 +25,10 @@ static bool has_fraction(const char *at, const char *stop, char decimal) {
 st_part st_part_take(const char *start, const char **stop, const char *end, char decimal) {
     const char *at = *stop + (*stop < end && **stop == ',');
     if (end - at > JOINER_BYTES && memcmp(at, JOINER, JOINER_BYTES) == 0) at += JOINER_BYTES;
+    const char *const gap = at;
     while (at < end && *at == ' ') at++;
     if (at == end || !st_is_digit(*at)) return ST_PART_NONE;
-    const double limit = last_unit_seconds(start, *stop);
+    const double limit = st_last_unit_seconds(start, *stop);
     if (limit == 0) return ST_PART_NONE;
 
     st_plain_field word = st_next_word(at, end);
@@ -39,6 +39,11 @@ st_part st_part_take(const char *start, const char **stop, const char *end, char
     if (!st_duration_read(at, (size_t)(next - at), decimal, 0, &part)) return ST_PART_NONE;
     if (colon != nullptr && memchr(colon + 1, ':', (size_t)(next - colon - 1)) == nullptr)
         return **stop == ',' ? ST_PART_CLOCK : ST_PART_NONE;
+
+    /* A part may be padded to three digits. A wider gap sets off a column. */
+    const char *digits_end = at;
+    while (digits_end < next && st_is_digit(*digits_end)) digits_end++;
+    if (at - gap > 1 && digits_end - gap > (ptrdiff_t)strlen(" 999")) return ST_PART_COLUMN;
 
     /* Rounding may print "1 min 60 s". */
     if (part > limit || has_fraction(start, *stop, decimal) || !st_duration_read(start, (size_t)(next - start), decimal, 0, &sum))

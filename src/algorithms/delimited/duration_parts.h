@@ -4,8 +4,8 @@
 #define ST_DELIMITED_DURATION_PARTS_H
 
 /*
- * What follows a duration. A part is less than one of the unit before it, and follows a whole number. Any other duration is a column,
- * but a clock such as 4:05 is neither.
+ * What follows a duration. A part is less than one of the unit before it, and follows a whole number after no wide gap. Any other duration
+ * is a column, but a clock such as 4:05 is neither.
  */
 typedef enum st_part { ST_PART_NONE, ST_PART_FITS, ST_PART_COLUMN, ST_PART_CLOCK } st_part;
 
@@ -14,6 +14,9 @@ typedef enum st_part { ST_PART_NONE, ST_PART_FITS, ST_PART_COLUMN, ST_PART_CLOCK
  * ST_PART_CLOCK is for the 4:05 of uptime's "3 days, 4:05", which may be hours or minutes.
  */
 st_part st_part_take(const char *start, const char **stop, const char *end, char decimal);
+
+/* Returns the seconds in the unit that ends [start, stop), or 0 if there is none. */
+double st_last_unit_seconds(const char *start, const char *stop);
 
 /* Returns the end of all the parts that follow the number and unit in [start, stop). */
 const char *st_parts_end(const char *start, const char *stop, const char *end, char decimal);

@@ -77,6 +77,8 @@ static const char *advise_on_next_word(const st_dialect *dialect, const char *ce
     const st_plain_field word = st_next_word(number.text + number.length, cell + length), first = st_next_unit(dialect);
     const unsigned kinds = st_units_shared_kinds(word, first);
     const bool may_be_labels = st_may_be_label(word) && st_may_be_label(first) && dialect->cells.cells == ST_CELLS_NUMBERS;
+    if (dialect->doubts_parts && word.text + word.length < cell + length)
+        return "is one duration or two columns; --m-suffix minutes adds its parts, and --delimiter blanks reads columns";
     if (may_be_labels && word.text[0] == 'm' && first.text[0] == 'm')
         return "is a duration, or meters before another column; say --m-suffix minutes or --m-suffix meters";
     if (may_be_labels && (kinds & ST_UNIT_DURATION) != 0 && dialect->cells.measure != 'm')

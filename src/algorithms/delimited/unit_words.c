@@ -139,8 +139,9 @@ int st_convert_duration(const st_dialect *dialect, const char *cell, size_t leng
     const st_plain_field unit = is_in_seconds ? (st_plain_field){.text = "s", .length = 1} : st_next_unit(dialect);
     const double from = st_unit_seconds(word), to = st_unit_seconds(unit);
     if (from == 0 || to == 0 || (!is_in_seconds && dialect->cells.cells != ST_CELLS_NUMBERS)) return 0;
-    if (dialect->cells.measure == 'm') return 0;                                          /* the options say that m is meters */
-    const bool is_clear = word.text + word.length < cell + length && unit.text[0] != 'm'; /* it has several parts, and no meters */
+    if (dialect->cells.measure == 'm') return 0; /* the options say that m is meters */
+    const bool has_parts = word.text + word.length < cell + length, is_clear = has_parts && unit.text[0] != 'm'; /* no meters */
+    if (has_parts && dialect->doubts_parts) return 0;
     if (dialect->is_unit_implied && !is_clear && st_may_be_label(word) && st_may_be_label(unit)) return 0;
 
     /* A power of ten is applied while parsing, which rounds only once. That parser takes no exponent, and at most 19 digits. */
