@@ -393,3 +393,25 @@ def test_milliseconds_after_seconds_may_be_a_column(unit, last):
     assert largest(text, "-c", 2, "--delimiter", "blanks")[0] == "3"
     assert run("topk", "-k", 1, "-c", 2, "--show", 4, input=text, check=0).out.endswith("\t3\n")
     assert largest(text + "d 900 ms x\n", "-c", 2)[0] == "3.25"
+
+
+@pytest.mark.parametrize("duration, seconds", [("1min 50s", "110"), ("1min 50 s", "110"), ("1h 5min 2.5s", "3902.5")])
+@pytest.mark.parametrize("other, count", [("1min 2s", 2), ("1min 2s", MANY), ("7s", MANY), ("55 s", 3), ("55 s", MANY)])
+def test_parts_after_an_attached_unit(duration, seconds, other, count):
+    assert largest(f"{other} a.service\n" * count + f"{duration} b.service\n", "-c", 1)[0] == seconds
+
+
+@pytest.mark.parametrize("first, other", [("5min 12ms", "2min 9ms"), ("5min 12s", "2min 90s"), ("5min   12s", "2min   15s")])
+def test_columns_after_an_attached_unit(first, other):
+    assert largest(f"a {first} x\nb {other} y\n", "-c", 2)[0] == "300"
+
+
+def test_parts_after_an_attached_unit_in_a_later_file(tmp_path):
+    (tmp_path / "a").write_text("55 s a\n50 s b\n")
+    (tmp_path / "b").write_text("1min 50s a\n1min 2s b\n")
+    assert run("quantile", "-p", "max", "-c", 1, "a", "b", cwd=tmp_path, check=0).out == "110\n"
+
+
+def test_a_header_shows_whether_parts_follow_an_attached_unit():
+    assert largest("name time state\na 30ms x\nb 1min 50s x\n", "-c", "time")[0] == "110"
+    assert largest("name time wait state\na 2min 5s x\nb 1min 50s x\n", "-c", "time")[0] == "120"

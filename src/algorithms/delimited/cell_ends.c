@@ -340,6 +340,30 @@ static void find_units(const st_delimited_options *options, const st_first_lines
 }
 
 /*
+ * Extends ranked words such as 1min over their other parts, on any line, if the column has durations. It does not if a first line shows
+ * that another column of them follows: one is no part, or has a name, or all are as short as milliseconds.
+ */
+static void find_minutes_parts(const st_first_lines *lines, st_dialect *dialect) {
+    uint8_t *const takes = &dialect->takes[ST_DIALECT_COLUMNS];
+    int durations = *takes == ST_TAKES_UNIT, followed = 0, subseconds = 0;
+    if (dialect->column < 0 || (*takes != ST_TAKES_FIELD && !(*takes == ST_TAKES_UNIT && dialect->takes_later_parts))) return;
+    for (int at = dialect->has_header; at < lines->count; at++) {
+        const st_plain_field line = st_line_at(lines, at), word = st_field_at(dialect, lines, at, dialect->column);
+        const char *const end = line.text + line.length, *const word_end = word.text + word.length, *stop = word_end;
+        if (word.length == 0 || !st_is_digit(word.text[0]) || st_last_unit_seconds(word.text, word_end) == 0) continue;
+        durations++;
+        if (st_part_take(word.text, &stop, end, dialect->cells.decimal) == ST_PART_NONE) continue;
+        const bool has_name = dialect->has_header && st_words_at(lines, at) <= st_words_at(lines, 0);
+        if (has_name || is_shown(dialect, dialect->column + 1)) return;
+        if (st_minutes_end(word.text, word_end, end, dialect->cells.decimal) == word_end) return;
+        followed++;
+        subseconds += is_subsecond(word.text, stop);
+    }
+    dialect->takes_minutes_parts = durations > 0 && (followed == 0 || subseconds < followed);
+    if (dialect->takes_minutes_parts) *takes = ST_TAKES_UNIT;
+}
+
+/*
  * A separate "-" before a number usually stands for an empty field of a log. But if other lines have a "+" in that position, both are
  * probably signs that the reader would miss, so this raises a doubt or has the reader watch for one (see doubts.h).
  */
@@ -381,7 +405,8 @@ static void limit_timestamps(const st_delimited_options *options, const st_first
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     const int count = dialect->show_count + dialect->by_count;
     dialect->next_unit[0] = '\0';
-    dialect->is_unit_implied = dialect->has_labels = dialect->takes_later_parts = dialect->takes_earlier_parts = dialect->doubts_parts = 0;
+    dialect->is_unit_implied = dialect->has_labels = dialect->doubts_parts = 0;
+    dialect->takes_later_parts = dialect->takes_earlier_parts = dialect->takes_minutes_parts = 0;
     if (dialect->is_placed) find_units(options, lines, dialect);
     if (dialect->delimiter != ' ' || dialect->is_placed) return;
     const int64_t most = dialect->fields;
@@ -410,6 +435,7 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
     }
     limit_timestamps(options, lines, dialect);
     find_units(options, lines, dialect);
+    if (may_be_durations(options->cells)) find_minutes_parts(lines, dialect);
     if (st_cells_are_numbers(options->cells)) note_signs(lines, dialect);
     dialect->fields = fields;
 }

@@ -131,6 +131,7 @@ typedef struct st_dialect {
     int32_t is_unit_implied;     /* the numbers are read in next_unit, which is no part of their cells; see unit_words.h */
     int32_t takes_later_parts;   /* the 50 s of "1 min 50 s" belongs to a ranked 1; see duration_parts.h */
     int32_t takes_earlier_parts; /* the 1 min belongs to a 50 that is counted from the end */
+    int32_t takes_minutes_parts; /* the 50s of "1min 50s" belongs to a ranked 1min */
     int32_t doubts_parts;        /* the 12 ms of "3 s 12 ms" may be another column, so such a cell is an error */
     int32_t has_labels;          /* the options say that a word which may be a label is one */
 

@@ -57,6 +57,13 @@ const char *st_parts_end(const char *start, const char *stop, const char *end, c
     return stop;
 }
 
+const char *st_minutes_end(const char *start, const char *stop, const char *end, char decimal) {
+    const char *const last = st_parts_end(start, stop, end, decimal);
+    for (const char *at = start; last > stop && at + strlen("min") <= last; at++)
+        if (memcmp(at, "min", strlen("min")) == 0) return last;
+    return stop;
+}
+
 int st_parts_count(const char *at, const char *end) {
     for (int count = 0;; count++) {
         const st_plain_field number = st_next_word(at, end), unit = st_next_word(number.text + number.length, end);

@@ -21,6 +21,12 @@ double st_last_unit_seconds(const char *start, const char *stop);
 /* Returns the end of all the parts that follow the number and unit in [start, stop). */
 const char *st_parts_end(const char *start, const char *stop, const char *end, char decimal);
 
+/*
+ * The same for a number with an attached unit, but only if some part is in min, as systemd and IPython print it: "1min 50s", "1h 5min".
+ * Otherwise returns `stop`, because "5d 3h" and "100m 12s" may well be columns.
+ */
+const char *st_minutes_end(const char *start, const char *stop, const char *end, char decimal);
+
 /* Returns how many numbers with a unit of time begin [at, end), whether they are parts or columns. */
 int st_parts_count(const char *at, const char *end);
 
