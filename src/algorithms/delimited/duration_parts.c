@@ -28,15 +28,16 @@ st_part st_part_take(const char *start, const char **stop, const char *end, char
     const char *const gap = at;
     while (at < end && *at == ' ') at++;
     if (at == end || !st_is_digit(*at)) return ST_PART_NONE;
-    const double limit = st_last_unit_seconds(start, *stop);
-    if (limit == 0) return ST_PART_NONE;
 
     st_plain_field word = st_next_word(at, end);
     const char *const colon = memchr(word.text, ':', word.length);
     if (colon == nullptr && st_is_digit(word.text[word.length - 1])) word = st_next_word(word.text + word.length, end);
     const char *const next = word.text + word.length;
+    if (colon == nullptr && (word.length == 0 || st_is_digit(next[-1]))) return ST_PART_NONE; /* most numbers have no unit */
     double part, sum;
     if (!st_duration_read(at, (size_t)(next - at), decimal, 0, &part)) return ST_PART_NONE;
+    const double limit = st_last_unit_seconds(start, *stop);
+    if (limit == 0) return ST_PART_NONE;
     if (colon != nullptr && memchr(colon + 1, ':', (size_t)(next - colon - 1)) == nullptr)
         return **stop == ',' ? ST_PART_CLOCK : ST_PART_NONE;
 

@@ -90,6 +90,7 @@ static int find_unit(const char *name, size_t length) {
     if (length == 0 || length >= sizeof lowercase - 1) return -1;
     for (size_t i = 0; i < length; i++) lowercase[i] = length > 1 ? lower(name[i]) : name[i];
     memcpy(lowercase + length, " ", 2);
+    if (strchr("ywdhmsun\xc2\xce", lowercase[0]) == NULL) return -1; /* no name begins like this; saves the search */
     for (int i = 0; i < UNITS; i++)
         for (const char *at = strstr(units[i].names, lowercase); at != NULL; at = strstr(at + 1, lowercase))
             if (at == units[i].names || at[-1] == ' ') return i;
