@@ -177,26 +177,26 @@ def test_results_that_stay_zero_do_not_pass(tmp_path, group: str) -> None:
 )
 @with_growing_patience
 def test_a_device_that_stops_ends_with_a_report(tmp_path, fault: str, message: str, patience: int = 1) -> None:
-    driver = {**faulty(tmp_path, fault=fault, kernel="filter"), "ST_WGPU_TIMEOUT": str(2 * patience)}
+    driver = {**faulty(tmp_path, fault=fault, kernel="team_row"), "ST_WGPU_TIMEOUT": str(2 * patience)}
     options = {"hang": ["--timeout", 5 * patience], "stall": []}.get(fault, PATIENT)
     report = json.loads(run("check", "wgpu:0", *options, "--json", env=driver, check=1).out)
     details = " ".join(case["detail"] for case in report["cases"])
     require_in_time(message in details or not ("hung" in details or "did not finish" in details))  # another step was late
     assert len(report["cases"]) == 1
     last = report["cases"][0]
-    assert (report["result"], report["complete"], last["name"]) == ("failed", False, "topk/filter/f32") and message in last["detail"]
+    assert (report["result"], report["complete"], last["name"]) == ("failed", False, "topk/team-row/f32") and message in last["detail"]
 
 
 def test_ctrl_c_during_a_hang_gives_a_report(tmp_path) -> None:
-    variables, log = {**os.environ, **faulty(tmp_path, fault="hang", kernel="filter")}, tmp_path / "dispatches"
+    variables, log = {**os.environ, **faulty(tmp_path, fault="hang", kernel="team_row")}, tmp_path / "dispatches"
     command = ["env", "--default-signal=INT", PROGRAM, "check", "--json", "--timeout", "600"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, env=variables) as process:
-        wait_until(lambda: process.poll() is not None or (log.exists() and "filter" in log.read_text(encoding="utf-8")))
+        wait_until(lambda: process.poll() is not None or (log.exists() and "team_row" in log.read_text(encoding="utf-8")))
         process.send_signal(signal.SIGINT)
         report = json.loads(process.communicate()[0])
     (last,) = report["cases"]
     assert (report["result"], last["result"]) == ("incomplete", "skipped")
-    assert process.returncode == 130 and last["name"] == "topk/filter/f32" and "interrupted" in last["detail"]
+    assert process.returncode == 130 and last["name"] == "topk/team-row/f32" and "interrupted" in last["detail"]
 
 
 def test_a_terminal_shows_progress(tmp_path) -> None:

@@ -69,9 +69,9 @@ def test_a_named_device_raises(tmp_path, kernel: str, call: str, named: str) -> 
         ("reduce", "t().sum(1)", "reduce"),
         ("rows", "t().softmax(1)", "rows"),
         ("gather", "t()[st.tensor([3, 1]).to('wgpu')]", "gather"),
-        ("bisection", "t().reshape(30, 40).median(1)", "bitonic"),
-        ("network", "t().reshape(240, 5).repeat(100, 1).sort(1)", "bitonic"),
-        ("network", "t().reshape(240, 5).median(1)", "bitonic"),
+        ("bisection", "t().reshape(30, 40).median(1)", "bisection"),
+        ("network", "t().reshape(240, 5).repeat(100, 1).sort(1)", "network"),
+        ("network", "t().reshape(240, 5).median(1)", "network"),
     ],
 )
 def test_each_kind_of_kernel_is_covered(tmp_path, kernel: str, call: str, named: str) -> None:
