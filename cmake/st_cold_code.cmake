@@ -27,7 +27,8 @@ set(hot "host_[a-z]+" upload_rows packed_view fft_twiddles "bench_(contenders|cr
 st_lower_optimization("${cold}" "${hot}" -Os)
 
 # Code that runs once for each call or file gains nothing from the copies of loops that -O3 makes. Its loops are still vectorized.
-set(per_call src/core/device/ src/backends/gpu_plan/
+set(per_call src/core/device/ src/backends/gpu_plan/ src/core/base/processor.c "src/core/rank/(quantile|request).c"
+    "src/backends/cpu/(cpu_fft_model|model|run_rank|run_room|strided/band_plan).c"
     src/core/io/ src/runtime/engine/ src/runtime/plan/ src/algorithms/causal/ src/algorithms/delimited/detect_
     src/algorithms/columns/ src/algorithms/index/ src/ml/checkpoint/ src/ml/gpu_search/ src/ml/pure/ cli/fft/ src/ml/zspace/ball_operations.c
     "src/ml/autograd/(copy|elementwise|shape|take|view)_operations.c" src/ml/autograd/optimiser_state.c)
