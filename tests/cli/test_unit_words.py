@@ -415,3 +415,8 @@ def test_parts_after_an_attached_unit_in_a_later_file(tmp_path):
 def test_a_header_shows_whether_parts_follow_an_attached_unit():
     assert largest("name time state\na 30ms x\nb 1min 50s x\n", "-c", "time")[0] == "110"
     assert largest("name time wait state\na 2min 5s x\nb 1min 50s x\n", "-c", "time")[0] == "120"
+
+
+def test_parts_that_line_up_get_no_note():
+    value, notes = largest("1min 2.345s apt.service\n    12.100s snapd.service\n      900ms x.service\n", "-c", 1)
+    assert value == "62.345" and "lines up" not in notes

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/fail.h"
+#include "delimited/durations.h"
 #include "delimited/first_lines.h"
 
 static int overlap(st_plain_field a, st_plain_field b) { return a.text < b.text + b.length && b.text < a.text + a.length; }
@@ -76,6 +77,15 @@ static st_plain_field word_at_edge(st_plain_field row, size_t edge, int side) {
     return (st_plain_field){.text = row.text + start, .length = is_at_edge ? end - start : 0};
 }
 
+static bool is_in_ranked_cell(const st_first_lines *lines, const st_dialect *dialect, int at, st_plain_field word) {
+    const st_plain_field row = st_line_at(lines, at);
+    st_plain_field cell;
+    if (!st_first_lines_ranked(dialect, lines, at, &cell)) return false;
+    if (dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_DURATION)
+        cell.length = st_duration_end(cell.text, (size_t)(row.text + row.length - cell.text), cell.length);
+    return overlap(word, cell);
+}
+
 /*
  * Checks whether at least 90% of the rows have a number that starts or ends at offset `edge`, as in word_at_edge. If so, returns the line
  * number of the first row in which that number is not the ranked cell. Returns 0 if the check fails or there is no such row.
@@ -83,10 +93,10 @@ static st_plain_field word_at_edge(st_plain_field row, size_t edge, int side) {
 static int64_t find_unranked(const st_first_lines *lines, const st_dialect *dialect, size_t edge, int side) {
     int64_t line = 0, misses = 0;
     for (int at = dialect->has_header; at < lines->count; at++) {
-        st_plain_field word = word_at_edge(st_line_at(lines, at), edge, side), cell;
+        const st_plain_field word = word_at_edge(st_line_at(lines, at), edge, side);
         const int is_number = word.length > 0 && st_cell_classify(&dialect->cells, &word) <= ST_LOOKS_SIZE;
         if (!is_number && 10 * ++misses > lines->count - dialect->has_header) return 0;
-        if (!is_number || line > 0 || (st_first_lines_ranked(dialect, lines, at, &cell) && overlap(word, cell))) continue;
+        if (!is_number || line > 0 || is_in_ranked_cell(lines, dialect, at, word)) continue;
         /* Do not report a row that has exactly one word for each column. It is split correctly, and is only misaligned. */
         if (st_first_lines_width(&st_words, lines, at) != dialect->alignment.count) line = lines->records[at].line;
     }
