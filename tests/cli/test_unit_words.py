@@ -420,3 +420,9 @@ def test_a_header_shows_whether_parts_follow_an_attached_unit():
 def test_parts_that_line_up_get_no_note():
     value, notes = largest("1min 2.345s apt.service\n    12.100s snapd.service\n      900ms x.service\n", "-c", 1)
     assert value == "62.345" and "lines up" not in notes
+
+
+@pytest.mark.parametrize("text", ["a 1,200 ms\nb 900 ms\nc 1 s\n", 'n,t\na,"1,200 ms"\nb,900 ms\nc,1 s\n'])
+def test_a_duration_may_have_thousands(text):
+    assert largest(text, "-c", 2, "--thousands", ",")[0] == "1.2"
+    assert "--thousands ," in error("quantile", "-c", 2, input=text, status=1)

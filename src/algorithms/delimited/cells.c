@@ -167,8 +167,10 @@ int st_cell_is_missing(const char *text, size_t length) {
 
 /* Parses a duration and converts it to the column's unit: seconds for ST_CELLS_DURATIONS, and otherwise rules->measure, such as ms. */
 static int read_duration(const st_cell_rules *rules, const char *text, size_t length, double *value) {
-    char unit[ST_MEASURE_BYTES] = "s";
+    char unit[ST_MEASURE_BYTES] = "s", joined[GROUPED_BYTES + ST_CELL_SLACK];
     int scale;
+    const size_t used = join_groups(text, length, rules->thousands, joined);
+    if (used > 0) text = joined, length = used;
     if (rules->cells != ST_CELLS_DURATIONS) st_measure_name(rules->measure, unit);
     return st_duration_scale(unit, &scale) && st_duration_read(text, length, rules->decimal, scale, value);
 }
@@ -222,7 +224,9 @@ static int read_other(const st_cell_rules *rules, const char *text, size_t lengt
     }
     if (rules->cells == ST_CELLS_DURATIONS) {
         *rest = 0;
-        return read_duration(rules, text, length, value) ? ST_CELL_NUMBER : ST_CELL_TEXT;
+        if (read_duration(rules, text, length, value) || read_grouped(rules, text, length, value, rest)) return ST_CELL_NUMBER;
+        while (length > 0 && !st_is_digit(text[length - 1])) length--; /* the unit */
+        return rules->thousands == 0 && has_ambiguous_separator(rules->decimal, text, length) ? ST_CELL_AMBIGUOUS : ST_CELL_TEXT;
     }
     if (rules->cells == ST_CELLS_NUMBERS && rules->measure != 0 && read_with_suffix(rules, text, length, value, rest))
         return ST_CELL_NUMBER;
