@@ -12,7 +12,7 @@ void st_text_note_units(st_rank_job *job, int is_calculated) {
     if (units->words > 0)
         st_job_note(job, "the time zone name after %lld time%s was ignored, and UTC was assumed; write an offset instead, such as +0200",
                     (long long)units->words, plural(units->words));
-    if (input->cells == ST_CELLS_UNITS) {
+    if (input->cells == ST_CELLS_UNITS && units->other_spans == 0) {
         if (units->millis > 0 && units->bare > 0 && units->converted == 0)
             st_job_note(job, "m was taken as MiB, although other numbers have no unit; if it means thousandths, as for CPU shares, use "
                              "--m-suffix milli");

@@ -426,3 +426,9 @@ def test_parts_that_line_up_get_no_note():
 def test_a_duration_may_have_thousands(text):
     assert largest(text, "-c", 2, "--thousands", ",")[0] == "1.2"
     assert "--thousands ," in error("quantile", "-c", 2, input=text, status=1)
+
+
+@pytest.mark.parametrize("text", ["a 900 ms\nb 2 s\n", "n,t\na,900 ms\nb,2 s\n"])
+def test_the_option_for_sizes_keeps_the_note_on_durations(text):
+    value, notes = largest(text, "-c", 2, "--units")
+    assert value == "2000" and "the answer is in ms, to which 1 cell was converted" in notes

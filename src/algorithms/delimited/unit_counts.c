@@ -11,7 +11,8 @@
 
 /* Whether the column has durations: its type says so, or its unit is s, ms, us or ns. The u may also be a micro sign or a Greek mu. */
 static int has_durations(const st_cell_rules *rules) {
-    if (rules->cells != ST_CELLS_NUMBERS || (rules->measure & 0xff) != 's') return rules->cells == ST_CELLS_DURATIONS;
+    const bool has_measures = rules->cells == ST_CELLS_NUMBERS || rules->cells == ST_CELLS_UNITS;
+    if (!has_measures || (rules->measure & 0xff) != 's') return rules->cells == ST_CELLS_DURATIONS;
     const uint64_t prefix = rules->measure >> 8;
     return prefix == 0 || prefix == 'm' || prefix == 'u' || prefix == 'n' || prefix == 0xc2b5 || prefix == 0xcebc;
 }
@@ -39,7 +40,7 @@ static int has_measure(const char *cell, size_t length, uint64_t wanted) {
 
 void st_unit_counts_add_cell(st_unit_counts *counts, const st_dialect *dialect, const char *cell, size_t length, double value) {
     const st_cell_rules *rules = &dialect->cells;
-    const int is_size = rules->cells == ST_CELLS_UNITS;
+    const int is_size = rules->cells == ST_CELLS_UNITS && !has_durations(rules);
     if (dialect->is_unit_implied) {
         counts->converted += length > 0 && (unsigned char)cell[length - 1] >= 'A'; /* only a cell with another unit has a word */
         return;
