@@ -432,3 +432,14 @@ def test_a_duration_may_have_thousands(text):
 def test_the_option_for_sizes_keeps_the_note_on_durations(text):
     value, notes = largest(text, "-c", 2, "--units")
     assert value == "2000" and "the answer is in ms, to which 1 cell was converted" in notes
+
+
+@pytest.mark.parametrize("text", ["a 8 day\nb 6 day\nc 7 night\n", "c 7 night\na 8 day\nb 0 day\n", "a 8 min\nb 6 min\nc 7 max\n"])
+@pytest.mark.parametrize("options", [[], ["-d", "blanks"]])
+def test_labels_may_end_the_lines(text, options):
+    assert largest(text, "-c", 2, *options) == ("8", "")
+
+
+@pytest.mark.parametrize("text", ["a 1 day\nb 1 day\nc 7 months\n", "a 1 day\nb 3 days\nc 7 night\n", "a 8 min\nb 6 min\nc 7 errors\n"])
+def test_units_that_end_the_lines_still_have_strays(text):
+    assert '"7 ' in error("quantile", "-c", 2, input=text, status=1)

@@ -86,6 +86,20 @@ static int is_text_after_numbers(const st_first_lines *lines, const st_dialect *
     return texts > others && 2 * numbers_after <= texts;
 }
 
+/* Whether one unit follows the ranked numbers, but other lines show that it is a label, as "7 night" does below "8 day". */
+static bool ends_in_labels(const st_first_lines *lines, const st_dialect *dialect) {
+    st_plain_field unit = {0}, other = {0}, cell;
+    for (int at = 0; at < lines->count; at++) {
+        const st_plain_field line = st_line_at(lines, at);
+        if (!st_first_lines_ranked(dialect, lines, at, &cell) || st_cell_classify(&dialect->cells, &cell) != ST_LOOKS_NUMBER) continue;
+        const st_plain_field word = st_next_word(cell.text + cell.length, line.text + line.length);
+        st_plain_field *const first = st_unit_seconds(word) != 0 ? &unit : &other;
+        if (first->length == 0) *first = word;
+        if (first == &unit && (word.length != unit.length || memcmp(word.text, unit.text, word.length) != 0)) return false;
+    }
+    return unit.length > 0 && st_is_label_beside(dialect, unit, other);
+}
+
 /*
  * Whether the ranked cell takes the rest of the line. It does if, in most lines, the rest parses as one value of several words, such as
  * "2024-05-06 10:00:00" or "10 Hours". In the last column, it also does if its first word is a number in at most half of the lines.
@@ -105,7 +119,7 @@ static int number_takes_rest(const st_first_lines *lines, const st_dialect *dial
         others += !is_read;
         numbers += st_cell_classify(&dialect->cells, &word) == ST_LOOKS_NUMBER;
     }
-    return read > others || (is_last && 2 * numbers <= read + others);
+    return (read > others && !(is_number && ends_in_labels(lines, dialect))) || (is_last && 2 * numbers <= read + others);
 }
 
 /*

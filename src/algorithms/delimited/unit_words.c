@@ -95,6 +95,11 @@ static bool may_be_labels(const st_dialect *dialect, st_plain_field first, st_pl
     return (st_code_shape(first.text, first.length) & st_code_shape(word.text, word.length)) != 0;
 }
 
+bool st_is_label_beside(const st_dialect *dialect, st_plain_field unit, st_plain_field word) {
+    const bool is_month = word.length >= strlen("month") && memcmp(word.text, "month", strlen("month")) == 0;
+    return word.length > 0 && is_letter(word.text[0]) && !is_month && !is_unit(word) && may_be_labels(dialect, unit, word);
+}
+
 /* Whether a word that is no unit says that its number is something else, as in "3 errors" or "3 months" among milliseconds. */
 static bool is_stray(const st_dialect *dialect, st_plain_field first, st_plain_field word) {
     const unsigned char lead = (unsigned char)word.text[0];

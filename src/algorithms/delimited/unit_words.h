@@ -39,6 +39,9 @@ int st_units_are_equal(st_plain_field word, st_plain_field other);
 /* Whether a unit may as well be a label: a letter, such as m for male, or two capitals that are no size, such as US. */
 int st_may_be_label(st_plain_field unit);
 
+/* Whether a word shows that the unit of other lines is a label too, as night does for day, and max for min. */
+bool st_is_label_beside(const st_dialect *dialect, st_plain_field unit, st_plain_field word);
+
 static inline st_plain_field st_next_unit(const st_dialect *dialect) {
     return (st_plain_field){.text = dialect->next_unit, .length = strlen(dialect->next_unit)};
 }
