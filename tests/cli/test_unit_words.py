@@ -443,3 +443,49 @@ def test_labels_may_end_the_lines(text, options):
 @pytest.mark.parametrize("text", ["a 1 day\nb 1 day\nc 7 months\n", "a 1 day\nb 3 days\nc 7 night\n", "a 8 min\nb 6 min\nc 7 errors\n"])
 def test_units_that_end_the_lines_still_have_strays(text):
     assert '"7 ' in error("quantile", "-c", 2, input=text, status=1)
+
+
+@pytest.mark.parametrize(
+    "header, rows, options, wanted",
+    [
+        ("name time {}status", "a 900 ms ok\nb 2 s ok\nc 5 ms bad", "-c time --by status --each max", "ok\t2\t2"),
+        ("name time {}status", "a 900 ms ok\nb 2 s ok\nc 5 ms bad", "--by status --each count", "ok\t2"),
+        ("name time {}status", "a 9 s all well\nb 2 s bad\nc 1 s", "-c time --show status", "all well\t9"),
+        ("name mass {}kind note", "a 9 g x y\nb 2 g z w", "-c mass --show kind", "x\t9"),
+        ("name time {}count", "a 900 ms 7\nb 2 s 9", "-c count --show name", "b\t9"),
+        ("name time {}count", "a 900 ms 7\nb 2 s 9", "-c time", "1\t2 s"),
+        ("name time {}sent lost state", "a 900 ms 7 1 ok\nb 2 s 9 0 ok", "-c lost", "0\t1"),
+    ],
+    ids=range(7),
+)
+def test_a_unit_without_a_name_shifts_the_names(header, rows, options, wanted):
+    command = "topk", "-k", 1, *options.split()
+    assert "no name for the unit after field 2" in error(*command, input=f"{header.format('')}\n{rows}\n", status=1)
+    assert run(*command, input=f"{header.format('unit ')}\n{rows}\n", check=0).out == f"0\t0\t{wanted}\n"
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["name time state\na 9 ms x\nb 2 s y\n", "name time state\na 9ms x\nb 1min 5s y\n", "name time unit state\na 9 s x\nb 1 min 5 s y\n"],
+)
+def test_a_position_from_the_end_passes_words_without_names(text):
+    command = "topk", "-k", 1, "-c", "time", "--show"
+    assert "-1 is the last word" in error(*command, "state", input=text, status=1)
+    assert run(*command, -1, input=text, check=0).out.startswith("0\t0\ty\t")
+
+
+@pytest.mark.parametrize(
+    "text, column, shown, wanted",
+    [
+        ("name time status\na 900 ms ok\nb 2 s ok\n", "time", "name", "b"),
+        ("name  time    status\na     900 ms  ok\nb     2 s     bad\n", "time", "status", "bad"),
+        ("name time Units note\na 900 ms all well\nb 2 s not so\n", "time", "note", "not so"),
+        ("item qty in text\na 5 kg plain white\nb 2 kg salt\n", "qty", "text", "plain white"),
+        ("item qty in price text\na 5 kg 3 plain white\nb 2 kg 4 brown rice\n", "price", "text", "brown rice"),
+        ("PID S CMD\n1 S sh -c x\n2 S sleep 5\n", "PID", "CMD", "sleep 5"),
+        ("id n title\n1 3 days of rain\n2 5 red cars\n3 7 big dogs\n", "n", "title", "big dogs"),
+    ],
+    ids=range(7),
+)
+def test_names_that_no_unit_shifts(text, column, shown, wanted):
+    assert run("topk", "-k", 1, "-c", column, "--show", shown, input=text, check=0).out.split("\t")[2] == wanted

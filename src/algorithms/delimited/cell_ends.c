@@ -11,10 +11,13 @@
  */
 
 #include <stdio.h>
+#include <strings.h>
 
+#include "base/fail.h"
 #include "delimited/duration_parts.h"
 #include "delimited/durations.h"
 #include "delimited/first_lines.h"
+#include "delimited/shifted_fields.h"
 #include "delimited/unit_symbols.h"
 #include "delimited/unit_words.h"
 
@@ -368,7 +371,8 @@ static void find_minutes_parts(const st_first_lines *lines, st_dialect *dialect)
         durations++;
         if (st_part_take(word.text, &stop, end, dialect->cells.decimal) == ST_PART_NONE) continue;
         const bool has_name = dialect->has_header && st_words_at(lines, at) <= st_words_at(lines, 0);
-        if (has_name || is_shown(dialect, dialect->column + 1)) return;
+        const bool is_next_last = dialect->has_header && dialect->column + 2 == dialect->fields; /* then its name means a later word */
+        if (has_name || (!is_next_last && is_shown(dialect, dialect->column + 1))) return;
         if (st_minutes_end(word.text, word_end, end, dialect->cells.decimal) == word_end) return;
         followed++;
         subseconds += is_subsecond(word.text, stop);
@@ -452,4 +456,84 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
     if (may_be_durations(options->cells)) find_minutes_parts(lines, dialect);
     if (st_cells_are_numbers(options->cells)) note_signs(lines, dialect);
     dialect->fields = fields;
+}
+
+/* ---- units that have no name in the header, as in "a 900 ms ok" below "name time status" ---- */
+
+static bool names_a_unit(st_plain_field name) {
+    for (size_t at = 0; at + strlen("unit") <= name.length; at++)
+        if (strncasecmp(name.text + at, "unit", strlen("unit")) == 0) return true;
+    return name.length == strlen("uom") && strncasecmp(name.text, "uom", name.length) == 0;
+}
+
+/*
+ * Whether units follow the numbers in words->column, and the header seems to have no name for them. The extra words of the lines may
+ * instead be text in the last column. They are if some line with a unit has no extra word, or has its last number at `ranked`. That is the
+ * position of the ranked column if a name gave it, and otherwise -1.
+ */
+static bool has_unnamed_unit(const st_first_lines *lines, const st_dialect *words, int64_t ranked) {
+    const next_words found = count_next_words(lines, words, ST_UNIT_DURATION | ST_UNIT_SIZE | ST_UNIT_SYMBOL);
+    const int64_t names = st_first_lines_width(words, lines, 0), position = words->column + 1;
+    if (!are_units(&found) || names_a_unit(st_field_at(words, lines, 0, position - words->has_row_names))) return false;
+
+    int longer = 0, fitting = 0, even_lines;
+    for (int at = 1; at < lines->count; at++) {
+        const st_plain_field line = st_line_at(lines, at), word = st_field_at(words, lines, at, position);
+        if (st_units_shared_kinds(found.first, st_next_word(word.text, word.text + word.length)) == 0) continue;
+        const bool is_last_number =
+            ranked > position && ranked < 64 && st_find_number_words(&words->cells, line.text, line.length) >> ranked == 1;
+        ++*(st_first_lines_width(words, lines, at) <= names || is_last_number ? &fitting : &longer);
+    }
+
+    /* A unit that may be a label, as the state S of ps, must be in all lines, and these must be equally long. */
+    st_first_lines_usual_count(words, lines, 1, &even_lines);
+    const bool is_clear =
+        (found.are_clear || found.first.text[0] == 's') && (found.differ || !st_is_everyday_word(found.first.text, found.first.length));
+    const bool is_unit = is_clear || (!found.differ && found.units == found.numbers && even_lines == lines->count - 1);
+    return is_unit && longer > fitting && (fitting == 0 || position + 1 == names);
+}
+
+/* Whether a first line is longer than the header, and has a ranked duration of several parts, such as "1min 50s" or "1 min 50 s". */
+static bool has_unnamed_parts(const st_first_lines *lines, const st_dialect *dialect) {
+    for (int at = 1; at < lines->count && dialect->takes[ST_DIALECT_COLUMNS] == ST_TAKES_UNIT; at++) {
+        st_plain_field cell;
+        if (st_words_at(lines, at) <= st_words_at(lines, 0) || !st_first_lines_ranked(dialect, lines, at, &cell)) continue;
+        const st_plain_field first = st_next_word(cell.text, cell.text + cell.length);
+        if (first.length > 0 && st_count_words(cell.text, cell.length) > 1 + st_is_digit(first.text[first.length - 1])) return true;
+    }
+    return false;
+}
+
+/* Whether a `list` of options, which gave the `count` `positions`, selects one in [first, last] by name. */
+static bool has_name_within(const char *list, const int64_t *positions, int count, int64_t first, int64_t last) {
+    for (int i = 0; i < count && list != nullptr; i++, list = st_list_rest(list))
+        if (strspn(list, "-0123456789") != strcspn(list, ",") && positions[i] >= first && positions[i] <= last) return true;
+    return false;
+}
+
+st_status st_unnamed_units_check(const st_delimited_options *options, const char *file, const st_first_lines *lines,
+                                 const st_dialect *dialect) {
+    if (dialect->delimiter != ' ' || !dialect->has_header || dialect->alignment.count > 0) return ST_OK;
+    st_dialect words = *dialect;
+    words.fields = words.takes[ST_DIALECT_COLUMNS] = 0;
+    const bool is_named = has_name_within(options->column, &dialect->column, !dialect->has_row_names, 0, INT64_MAX);
+    for (words.column = 0; words.column + 1 < dialect->fields && words.column < ST_ALIGNED_COLUMNS; words.column++) {
+        /* If the extra word was taken for a row name, the names up to the unit are wrong, and the later ones are right. */
+        const int64_t first = dialect->has_row_names ? 0 : words.column + 1, last = dialect->has_row_names ? words.column + 1 : INT64_MAX;
+        bool is_shifted = has_name_within(options->column, &dialect->column, 1, first, last) ||
+                          has_name_within(options->show, dialect->columns, dialect->show_count, first, last) ||
+                          has_name_within(options->by, dialect->columns + dialect->show_count, dialect->by_count, first, last);
+        for (int i = 0; i < dialect->show_count + dialect->by_count; i++)
+            is_shifted |= dialect->takes[i] == ST_TAKES_REST && !dialect->has_row_names;
+        if (!is_shifted) continue;
+
+        const bool has_parts = words.column == dialect->column && has_unnamed_parts(lines, dialect);
+        if (has_parts || has_unnamed_unit(lines, &words, is_named ? dialect->column : -1))
+            return st_fail(ST_E_FORMAT,
+                           "%s, line %lld: has no name for the %s after field %lld, so names select the wrong words; %s, or count from the "
+                           "end: -1 is the last word",
+                           file, (long long)lines->records[0].line, has_parts ? "parts of a duration" : "unit", (long long)words.column + 1,
+                           has_parts ? "separate the cells with tabs" : "add the name \"unit\" there");
+    }
+    return ST_OK;
 }

@@ -528,6 +528,7 @@ st_status st_dialect_find(const st_delimited_options *options, const char *file,
     if (status == ST_E_ARGUMENT && !st_columns_exist(options, &lines, dialect)) return suggest_later_header(options, file, text, dialect);
 
     /* Warn if another way of splitting the lines would select different numbers. */
+    if (status == ST_OK) status = st_unnamed_units_check(options, file, &lines, dialect);
     if (status == ST_OK) st_position_check(options, &lines, dialect);
     if (status == ST_OK) status = st_edges_check(options, file, &lines, dialect);
     if (status == ST_OK) status = st_year_heading_check(options, file, &lines, dialect);

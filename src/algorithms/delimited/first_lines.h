@@ -344,6 +344,10 @@ st_status st_columns_find(const st_delimited_options *options, const char *file,
  */
 void st_cell_ends_find(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect);
 
+/* Returns ST_E_FORMAT if a selected name means the wrong word, because the header has no name for the units after some numbers. */
+st_status st_unnamed_units_check(const st_delimited_options *options, const char *file, const st_first_lines *lines,
+                                 const st_dialect *dialect);
+
 /*
  * Returns the maximum number of words in the timestamp at `position` of a whitespace-delimited line, or 0 for no limit. Adds a note if the
  * result is a guess.
