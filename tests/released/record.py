@@ -31,9 +31,9 @@ import samples_0_12
 from interface import first_paths, public_modules
 from library import RECORDED, RELEASED, restore
 
-# Classes that have no sample. Their instances need a GPU or other processes, or change the whole process, or are warnings.
+# Classes that have no sample. Their instances need a GPU or other processes, change the whole process, write logs, or are warnings.
 WITHOUT_SAMPLE = re.compile(r"spiraltorch\.(on_cuda\.CudaArray|cuda\.(Event|Stream|\w+Tensor)|"
-                            r"distributed\.Work|multiprocessing\.\w+|Acceleration|[\w.]+Warning)")
+                            r"distributed\.Work|multiprocessing\.\w+|Acceleration|utils\.tensorboard\.SummaryWriter|[\w.]+Warning)")
 
 
 def pickled(thing):

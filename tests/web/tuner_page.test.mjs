@@ -111,6 +111,17 @@ test('the results that a release stored open whole, give the same table, and can
     assert.deepEqual(results.entries(), [...table, entryOf(100, 2)]);
 });
 
+// In Node, results.js of version 0.13.0 was cleared twice, and then stored the call of the test above.
+test('results that a release stored after Clear keep their count of clearings', (t) => {
+    const text = readFileSync(new URL('../released/14/stored/tuner_page.json', import.meta.url), 'utf8'), results = new Results();
+    const [call] = JSON.parse(text).results;
+    useStorage(t);
+    localStorage.setItem('spiraltorch-tuner', text);
+    assert.deepEqual([results.all(), results.clearings, results.problem], [[call], 2, '']);
+    addCall(100, 2);
+    assert.deepEqual([results.entries(), results.clearings], [[call.entry, entryOf(100, 2)], 2]);
+});
+
 const options = { skip: missing('chromium') }, at = (id) => `document.getElementById('${id}')`;
 const says = (tab, id, pattern) => tab.until(`${pattern}.test(${at(id)}.textContent)`);
 const click = (tab, id) => tab.evaluate(`${at(id)}.click()`);

@@ -149,6 +149,27 @@ def test_a_pickle_loads_without_pandas():
     assert done.stdout.strip() == b"[[3], [2], [4]]"
 
 
+@pytest.mark.parametrize("missing", [np.nan, pd.NA], ids=["str", "string"])
+def test_labels_in_arrows_memory_are_restored_without_pyarrow(missing):
+    pytest.importorskip("pyarrow")
+
+    def medians(storage):
+        strings = pd.StringDtype(storage, missing)
+        names, hosts = pd.Index(["ms", "size"], strings), FRAME.host.astype(strings)
+        categories = hosts.astype(pd.CategoricalDtype(pd.Index(list("cba"), strings), ordered=True))
+        return [st.median(FRAME[["ms", "size"]].set_axis(columns, axis=1), by=keys, **LINEAR)
+                for columns, keys in ((names, hosts), (pd.MultiIndex.from_arrays([names, names]), categories))]
+
+    program = """
+import pickle, sys
+sys.modules["pyarrow"] = None
+import pandas as pd
+for found, expected in zip(*pickle.load(sys.stdin.buffer), strict=True):
+    pd.testing.assert_frame_equal(found.to_pandas(), expected.to_pandas())
+"""
+    subprocess.run([sys.executable, "-c", program], input=pickle.dumps((medians("pyarrow"), medians("python"))), check=True)
+
+
 class OnlyNumPy(pickle.Unpickler):
     def find_class(self, module, name):
         assert module.startswith("numpy") or (module, name) == ("spiraltorch", "Grouped")
