@@ -26,19 +26,21 @@ fn load_step(part: Part, at: u32) {
     @each loaded[$] = item_at(part, at + $u * loaders(), part.count);
 }
 
-// Returns whether the item at position `place`, whose key is `key`, sorts before `limit`, or equals an included limit. The index is fetched
-// only if the keys tie, because that can cost a read from scratch.
-fn item_before(part: Part, place: u32, key: Key, limit: Limit) -> bool {
-    if (key_equal(key, limit.entry.key)) {
-        let index = item_index(part, place);
-        return (index < limit.entry.index) | (limit.is_included & (index == limit.entry.index));
-    }
-    return key_before(key, limit.entry.key);
+// Returns whether the item at position `place` passes if its key ties with that of `limit`.
+fn tie_passes(part: Part, place: u32, limit: Limit) -> bool {
+    let index = item_index(part, min(place, part.count - 1u));
+    return (index < limit.entry.index) | (limit.is_included & (index == limit.entry.index));
 }
 
-// Returns a bit mask of the items in `loaded` for which item_before() is true.
+// Returns a bit mask of the items in `loaded` that sort before `limit`, or equal an included limit. Indices are fetched only if a key ties,
+// because that can cost reads from scratch. One branch serves all items: with one for each, SwiftShader's compiler can run out of memory.
 fn step_before(part: Part, at: u32, limit: Limit) -> u32 {
     var mask = 0u;
-    @each mask |= select(0u, 1u << $u, item_before(part, at + $u * loaders(), item_key(loaded[$]), limit));
+    var ties = 0u;
+    @each mask |= select(0u, 1u << $u, key_before(item_key(loaded[$]), limit.entry.key));
+    @each ties |= select(0u, 1u << $u, key_equal(item_key(loaded[$]), limit.entry.key));
+    if (ties != 0u) {
+        @each mask |= select(0u, ties & (1u << $u), tie_passes(part, at + $u * loaders(), limit));
+    }
     return mask;
 }
