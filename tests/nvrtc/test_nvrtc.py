@@ -72,6 +72,15 @@ def test_pascal(older_compiler, texts):
     assert older_compiler.compile(path.read_text(encoding="utf-8"), "sm_61").registers <= compile_kernels.MOST_REGISTERS
 
 
+def test_only_new_compilers_get_warp_reductions(compiler, older_compiler, kinds):
+    """NVRTC 13.0 gives a conditional REDUX the wrong predicate."""
+    if compiler.disassembler is None:
+        pytest.skip("nvdisasm is missing")
+    text = next(path for path in kinds if "team_row" in path.stem).read_text(encoding="utf-8")
+    text += 'extern "C" __global__ void least(unsigned *x) { x[threadIdx.x] = wgsl::subgroupMin(x[threadIdx.x]); }'
+    assert ["REDUX.MIN" in compiler.listing(each.compile(text, "sm_90")) for each in (compiler, older_compiler)] == [True, False]
+
+
 def test_what_does_not_compile_is_said(compiler):
     with pytest.raises(ValueError, match="error"):
         compiler.compile("extern \"C\" __global__ void st_main() { nothing(); }", "sm_90")
