@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 import compile_kernels
-from project_paths import BUILD
+from project_paths import BUILD, ROOT
 
 TEXTS = BUILD / "tests/nvrtc/kernel_texts"
 MOST_INSTRUCTIONS = 13  # for an element that the sweep of a long row passes over
@@ -72,11 +72,11 @@ def test_pascal(older_compiler, texts):
     assert older_compiler.compile(path.read_text(encoding="utf-8"), "sm_61").registers <= compile_kernels.MOST_REGISTERS
 
 
-def test_only_new_compilers_get_warp_reductions(compiler, older_compiler, kinds):
+def test_only_new_compilers_get_warp_reductions(compiler, older_compiler):
     """NVRTC 13.0 gives a conditional REDUX the wrong predicate."""
     if compiler.disassembler is None:
         pytest.skip("nvdisasm is missing")
-    text = next(path for path in kinds if "team_row" in path.stem).read_text(encoding="utf-8")
+    text = "#define ST_LANES 32u\n" + (ROOT / "kernels/simt/wgsl.h").read_text(encoding="utf-8")
     text += 'extern "C" __global__ void least(unsigned *x) { x[threadIdx.x] = wgsl::subgroupMin(x[threadIdx.x]); }'
     assert ["REDUX.MIN" in compiler.listing(each.compile(text, "sm_90")) for each in (compiler, older_compiler)] == [True, False]
 
