@@ -201,8 +201,8 @@ ST_FN u32 subgroupInclusiveAdd(u32 value) {
     }
     return value;
 }
-// NVRTC 13.0 miscompiles REDUX under a condition that is uniform: it guards it by a thread's predicate, as P3 in place of UP3,
-// so some lanes drop out. 13.5 is the oldest version that is known to be right.
+// NVRTC 13.0 guards a conditional REDUX by a thread's predicate, such as P3, in place of the uniform UP3, so some lanes drop out.
+// The code of 13.5 is exact in the interpreter of bench/gpu/instructions. The versions between them are untested.
 #if defined(__CUDA_ARCH__) && __CUDA_ARCH__ >= 800 && 100 * __CUDACC_VER_MAJOR__ + __CUDACC_VER_MINOR__ >= 1305
 ST_FN u32 subgroupAdd(u32 value) { return __reduce_add_sync(ALL_LANES, value); }
 ST_FN u32 subgroupMin(u32 value) { return __reduce_min_sync(ALL_LANES, value); }

@@ -489,3 +489,9 @@ def test_a_position_from_the_end_passes_words_without_names(text):
 )
 def test_names_that_no_unit_shifts(text, column, shown, wanted):
     assert run("topk", "-k", 1, "-c", column, "--show", shown, input=text, check=0).out.split("\t")[2] == wanted
+
+
+def test_a_text_that_begins_like_a_power_of_a_unit_shifts_no_name():
+    options = "topk", "-k", 1, "-c", "x", "--show", "note"
+    assert "s3 upload" in run(*options, input="name x note\na 900 s3 upload\nb 20 s3 fetch\n", check=0).out
+    assert "has no name for the unit" in run(*options, input="name x note\na 900 m2 upload\nb 20 m2 fetch\n", check=1).err

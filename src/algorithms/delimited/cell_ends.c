@@ -476,13 +476,19 @@ static bool has_unnamed_unit(const st_first_lines *lines, const st_dialect *word
     const int64_t names = st_first_lines_width(words, lines, 0), position = words->column + 1;
     if (!are_units(&found) || names_a_unit(st_field_at(words, lines, 0, position - words->has_row_names))) return false;
 
+    /* Of the powers of units, only areas and volumes are common, such as m2 and cm3. A word such as s3 begins a text. */
+    const char *const unit_end = found.first.text + found.first.length;
+    if (found.first.length > 1 && st_is_digit(unit_end[-1]) && unit_end[-2] >= 'A' && !st_is_one_of(unit_end[-2], "m^")) return false;
+
     int longer = 0, fitting = 0, even_lines;
     for (int at = 1; at < lines->count; at++) {
         const st_plain_field line = st_line_at(lines, at), word = st_field_at(words, lines, at, position);
         if (st_units_shared_kinds(found.first, st_next_word(word.text, word.text + word.length)) == 0) continue;
         const bool is_last_number =
             ranked > position && ranked < 64 && st_find_number_words(&words->cells, line.text, line.length) >> ranked == 1;
-        ++*(st_first_lines_width(words, lines, at) <= names || is_last_number ? &fitting : &longer);
+        const bool fits = st_first_lines_width(words, lines, at) <= names || is_last_number;
+        fitting += fits;
+        longer += !fits;
     }
 
     /* A unit that may be a label, as the state S of ps, must be in all lines, and these must be equally long. */
@@ -519,7 +525,11 @@ st_status st_unnamed_units_check(const st_delimited_options *options, const char
     const bool is_named = has_name_within(options->column, &dialect->column, !dialect->has_row_names, 0, INT64_MAX);
     for (words.column = 0; words.column + 1 < dialect->fields && words.column < ST_ALIGNED_COLUMNS; words.column++) {
         /* If the extra word was taken for a row name, the names up to the unit are wrong, and the later ones are right. */
-        const int64_t first = dialect->has_row_names ? 0 : words.column + 1, last = dialect->has_row_names ? words.column + 1 : INT64_MAX;
+        int64_t first = words.column + 1, last = INT64_MAX;
+        if (dialect->has_row_names) {
+            last = first;
+            first = 0;
+        }
         bool is_shifted = has_name_within(options->column, &dialect->column, 1, first, last) ||
                           has_name_within(options->show, dialect->columns, dialect->show_count, first, last) ||
                           has_name_within(options->by, dialect->columns + dialect->show_count, dialect->by_count, first, last);
