@@ -135,15 +135,36 @@ static int runs_keep_what_they_use(st_context *context, const char *device, int 
     return tell("memory and plans may go while runs use them", holds);
 }
 
-static int unreachable_pointers_are_refused(st_context *context, const char *device, int ordinal) {
+/* Whether kernels find the largest of four numbers in `memory`. */
+static int kernels_reach(st_context *context, const char *device, st_memory *memory) {
+    const float input[] = {1, 2, 7, 3};
+    int64_t index = -1;
+    st_rank_request request;
+    st_plan plan;
+    st_rank_request_init(&request, ST_TOPK, 1, 4, 1);
+    need(st_plan_request(context, &request, device, nullptr, &plan), "a plan");
+    st_memory *const values = make(context, device, sizeof(float)), *const indices = make(context, device, sizeof index);
+    const st_memory_buffers buffers = {.struct_size = sizeof buffers, .input = {memory, 0}, .values = {values, 0}, .indices = {indices, 0}};
+    need(st_memory_upload(memory, 0, input, sizeof input), "upload");
+    need(st_gpu_rank_on(context, &plan, &buffers, nullptr), "a run");
+    need(st_memory_download(indices, 0, &index, sizeof index), "download");
+    st_memory_destroy(values);
+    st_memory_destroy(indices);
+    return index == 2;
+}
+
+/* It is the driver that says whether the primary context reaches the memory of another. */
+static int other_contexts_are_reached_or_refused(st_context *context, const char *device, int ordinal) {
     void *own;
     uint64_t address = 0;
     st_memory *memory;
     if (cuda.make_context(&own, 0, ordinal) != 0 || cuda.allocate(&address, 4096) != 0) stop("a context of our own");
     const st_status status = st_gpu_wrap(context, device, (void *)(uintptr_t)address, 4096, &memory);
+    const int holds = status == ST_OK ? tell("pointers of other contexts are reached", kernels_reach(context, device, memory))
+                                      : tell("pointers of other contexts are refused", status == ST_E_ARGUMENT);
     if (status == ST_OK) st_memory_destroy(memory);
     cuda.free_context(own); /* and its memory */
-    return tell("pointers of other contexts are refused", status == ST_E_ARGUMENT);
+    return holds;
 }
 
 int main(int argc, char **argv) {
@@ -158,7 +179,7 @@ int main(int argc, char **argv) {
         const int ordinal = atoi(argv[1] + 5);
         open_driver();
         holds &= runs_keep_what_they_use(context, argv[1], ordinal);
-        holds &= unreachable_pointers_are_refused(context, argv[1], ordinal);
+        holds &= other_contexts_are_reached_or_refused(context, argv[1], ordinal);
     }
     st_context_destroy(context);
     return !holds;
