@@ -401,6 +401,31 @@ def test_parts_after_an_attached_unit(duration, seconds, other, count):
     assert largest(f"{other} a.service\n" * count + f"{duration} b.service\n", "-c", 1)[0] == seconds
 
 
+@pytest.mark.parametrize("duration, seconds", [("1min 50s", "110"), ("1h 5min 2.5s", "3902.5"), ("1min 5s 250ms", "65.25")])
+@pytest.mark.parametrize("other, count", [("1min 2s", 2), ("59s", 2), ("59s", MANY)])
+@pytest.mark.parametrize("line, column", [("Wall time: {}\n", -1), ("took {} ok\n", -2), ("job=a took={} ok=1\n", "took")])
+def test_attached_parts_from_the_end_and_in_logfmt(duration, seconds, other, count, line, column):
+    assert largest(line.format(other) * count + line.format(duration), "-c", column)[0] == seconds
+
+
+def test_attached_parts_among_separate_units_from_the_end():
+    assert largest("Wall time: 55 s\nWall time: 900 ms\nWall time: 1min 50s\n", "-c", -2)[0] == "110"
+
+
+@pytest.mark.parametrize(
+    "text, options",
+    [
+        ("a 5min 12s\nb 7s 9s\n", []),
+        ("a 5min 12ms\nb 7min 9ms\n", []),
+        ("name total wait\na 5min 12s\nb 7min 9s\n", []),
+        ("a 5min 12s\nb 7min 9s\n", ["--show", 2]),
+        ("a 5min 12s\nb 7min 9s\n", ["--show", -2]),
+    ],
+)
+def test_the_last_of_two_columns_of_durations(text, options):
+    assert run("topk", "-k", 1, "-c", -1, *options, input=text, check=0).out.split("\t")[-1] in ("12\n", "12s\n", "12ms\n")
+
+
 @pytest.mark.parametrize("first, other", [("5min 12ms", "2min 9ms"), ("5min 12s", "2min 90s"), ("5min   12s", "2min   15s")])
 def test_columns_after_an_attached_unit(first, other):
     assert largest(f"a {first} x\nb {other} y\n", "-c", 2)[0] == "300"

@@ -357,18 +357,34 @@ static void find_units(const st_delimited_options *options, const st_first_lines
 }
 
 /*
+ * Moves the ranked *word of line `at`, which is counted from the end, to the first part of its duration: from 50s to the 1min before it.
+ * Returns false if a duration before it is a column instead, because it is no part or an option names it.
+ */
+static bool move_to_first_part(const st_first_lines *lines, const st_dialect *dialect, int at, st_plain_field *word) {
+    const char *const record = st_line_at(lines, at).text, *const stop = word->text + word->length;
+    if (st_duration_word_before(record, word->text).length == 0) return true;
+    const char *const start = st_minutes_start(record, word->text, stop, dialect->cells.decimal);
+    const int64_t before = dialect->column - 1;
+    if (start == word->text || is_shown(dialect, before) || is_shown(dialect, st_words_at(lines, at) + before)) return false;
+    *word = st_next_word(start, stop);
+    return true;
+}
+
+/*
  * Extends ranked words such as 1min over their other parts, on any line, if the column has durations. It does not if a first line shows
  * that another column of them follows: one is no part, or has a name, or all are as short as milliseconds.
  */
 static void find_minutes_parts(const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *const takes = &dialect->takes[ST_DIALECT_COLUMNS];
     int durations = *takes == ST_TAKES_UNIT, followed = 0, subseconds = 0;
-    if (dialect->column < 0 || (*takes != ST_TAKES_FIELD && !(*takes == ST_TAKES_UNIT && dialect->takes_later_parts))) return;
+    if (*takes != ST_TAKES_FIELD && !(*takes == ST_TAKES_UNIT && dialect->takes_later_parts)) return;
     for (int at = dialect->has_header; at < lines->count; at++) {
-        const st_plain_field line = st_line_at(lines, at), word = st_field_at(dialect, lines, at, dialect->column);
-        const char *const end = line.text + line.length, *const word_end = word.text + word.length, *stop = word_end;
-        if (word.length == 0 || !st_is_digit(word.text[0]) || st_last_unit_seconds(word.text, word_end) == 0) continue;
+        const st_plain_field line = st_line_at(lines, at);
+        st_plain_field word = st_field_at(dialect, lines, at, dialect->column);
+        if (word.length == 0 || !st_is_digit(word.text[0]) || st_last_unit_seconds(word.text, word.text + word.length) == 0) continue;
         durations++;
+        if (dialect->column < 0 && !move_to_first_part(lines, dialect, at, &word)) return;
+        const char *const end = line.text + line.length, *const word_end = word.text + word.length, *stop = word_end;
         if (st_part_take(word.text, &stop, end, dialect->cells.decimal) == ST_PART_NONE) continue;
         const bool has_name = dialect->has_header && st_words_at(lines, at) <= st_words_at(lines, 0);
         const bool is_next_last = dialect->has_header && dialect->column + 2 == dialect->fields; /* then its name means a later word */

@@ -97,3 +97,19 @@ const char *st_parts_start(const char *record, const char *number, const char *e
     }
     return number;
 }
+
+st_plain_field st_duration_word_before(const char *record, const char *word) {
+    const st_plain_field before = word_before(record, word);
+    const bool is_duration =
+        before.length > 0 && st_is_digit(before.text[0]) && st_last_unit_seconds(before.text, before.text + before.length) != 0;
+    return is_duration ? before : (st_plain_field){};
+}
+
+const char *st_minutes_start(const char *record, const char *word, const char *stop, char decimal) {
+    const char *start = word;
+    for (st_plain_field part = st_duration_word_before(record, word); part.length > 0; part = st_duration_word_before(record, part.text)) {
+        if (st_parts_end(part.text, part.text + part.length, stop, decimal) != stop) break;
+        if (st_minutes_end(part.text, part.text + part.length, stop, decimal) == stop) start = part.text;
+    }
+    return start;
+}

@@ -3,6 +3,8 @@
 #ifndef ST_DELIMITED_DURATION_PARTS_H
 #define ST_DELIMITED_DURATION_PARTS_H
 
+#include "delimited/scalar_records.h"
+
 /*
  * What follows a duration. A part is less than one of the unit before it, and follows a whole number after no wide gap. Any other duration
  * is a column, but a clock such as 4:05 is neither.
@@ -35,5 +37,11 @@ const char *st_part_before(const char *record, const char *word);
 
 /* Returns the start of the duration that has the number at `number` as a part. That is `number` if no part comes before it. */
 const char *st_parts_start(const char *record, const char *number, const char *end, char decimal);
+
+/* Returns the word before `word` if it is a number with an attached unit of time, and otherwise an empty field. */
+st_plain_field st_duration_word_before(const char *record, const char *word);
+
+/* Returns the start of the duration of st_minutes_end that has the word [word, stop) as a part, or `word` if there is none. */
+const char *st_minutes_start(const char *record, const char *word, const char *stop, char decimal);
 
 #endif

@@ -45,10 +45,14 @@ static const char *read_value(const char *at, const char *end, st_log_value *val
     return stop;
 }
 
-/* Extends a bare number over the unit that follows it as a separate word, and over further parts: took=30 ms, took=1 min 50 s. */
+/* Extends a bare number over a unit in the next word, and over further parts: took=30 ms, took=1 min 50 s, took=1min 50s. */
 static void take_unit(st_log_value *value, const char *end, bool reads_sizes) {
     const char *const stop = value->text + value->length;
-    if (value->kind != ST_LOG_BARE || *stop != ' ' || stop[-1] < '0' || stop[-1] > '9') return;
+    if (value->kind != ST_LOG_BARE || *stop != ' ') return;
+    if (!st_is_digit(stop[-1])) {
+        if (st_is_digit(stop[1])) value->length = (uint32_t)(st_minutes_end(value->text, stop, end, '.') - value->text);
+        return;
+    }
     st_plain_field word = {.text = stop + 1};
     while (!is_space(word.text[word.length]) && word.text[word.length] != '=') word.length++;
     /* Without ST_CELLS_UNITS, a number of bytes or bits can still be read as it is. */
