@@ -403,13 +403,38 @@ def test_parts_after_an_attached_unit(duration, seconds, other, count):
 
 @pytest.mark.parametrize("duration, seconds", [("1min 50s", "110"), ("1h 5min 2.5s", "3902.5"), ("1min 5s 250ms", "65.25")])
 @pytest.mark.parametrize("other, count", [("1min 2s", 2), ("59s", 2), ("59s", MANY)])
-@pytest.mark.parametrize("line, column", [("Wall time: {}\n", -1), ("took {} ok\n", -2), ("job=a took={} ok=1\n", "took")])
+@pytest.mark.parametrize(
+    "line, column", [("Wall time: {}\n", -1), ("took {} ok\n", -2), ("took={} ok=1\n", "took"), ("took={}\r\n", "took")]
+)
 def test_attached_parts_from_the_end_and_in_logfmt(duration, seconds, other, count, line, column):
     assert largest(line.format(other) * count + line.format(duration), "-c", column)[0] == seconds
 
 
 def test_attached_parts_among_separate_units_from_the_end():
     assert largest("Wall time: 55 s\nWall time: 900 ms\nWall time: 1min 50s\n", "-c", -2)[0] == "110"
+    assert largest("a 55 s\nb 3 s\nc 4 s\nd 1 min 50s ok\n", "-c", -2)[0] == "110"
+
+
+@pytest.mark.parametrize(
+    "text, column, shown",
+    [
+        ("a 2min 5s\nb 7s\n", -1, 1),
+        ("2min 5s a\n7s b\n", -2, -1),
+        ("took job\n2min 5s a\n7s b\n", -2, -1),
+        ("job took\na 2min 5s\nb 7s\n", -1, 1),
+    ],
+)
+def test_a_label_beside_parts_from_the_end(text, column, shown):
+    assert run("topk", "-k", 1, "-c", column, "--show", shown, input=text, check=0).out == "0\t0\ta\t2min 5s\n"
+
+
+@pytest.mark.parametrize("text, best", [("1.5 s\n900.5 ms\n", "s"), ("3 s\n900 ms\n", "ms")])
+def test_a_shown_unit_is_a_label_only_after_whole_numbers(text, best):
+    assert run("topk", "-k", 1, "-c", 1, "--show", 2, input=text, check=0).out.split("\t")[2] == best
+
+
+def test_a_named_column_after_a_position_from_the_end():
+    assert run("topk", "-k", 1, "-c", -2, "--show", 3, input="a 5min 12s\nb 4min 40s\n", check=0).out == "0\t0\t12s\t5min\n"
 
 
 @pytest.mark.parametrize(
@@ -418,6 +443,8 @@ def test_attached_parts_among_separate_units_from_the_end():
         ("a 5min 12s\nb 7s 9s\n", []),
         ("a 5min 12ms\nb 7min 9ms\n", []),
         ("name total wait\na 5min 12s\nb 7min 9s\n", []),
+        ("job every took\nlog rotate 5min 12s\ndb backup 7min 9s\n", []),
+        ("a 5min 12s\nb 7min 9s\n", ["--delimiter", "blanks"]),
         ("a 5min 12s\nb 7min 9s\n", ["--show", 2]),
         ("a 5min 12s\nb 7min 9s\n", ["--show", -2]),
     ],

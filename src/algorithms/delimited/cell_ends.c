@@ -160,7 +160,8 @@ typedef struct next_words {
     unsigned codes;       /* that of the other words */
     int short_words;      /* the other words that are as short as a code */
     int have_labels;      /* some units have more words after them */
-    int are_no_counts;    /* some numbers have a fraction, or a unit that begins no phrase, such as ms */
+    int have_fractions;   /* some numbers have one, so they are no counts */
+    int are_symbols;      /* some units begin no phrase, such as ms */
     int are_unaligned;    /* some numbers are not aligned as `uniq -c` aligns them */
     int has_durations;    /* some cells are durations by themselves, as 900ms is */
 } next_words;
@@ -181,7 +182,7 @@ static void add_word(st_plain_field word, int line, next_words *found) {
     found->differ |= !st_units_are_equal(found->first, word);
     found->are_clear |= !st_may_be_label(word);
     found->are_no_codes |= shape == 0;
-    found->are_no_counts |= word.length <= strlen("sec") && st_code_shape(word.text, word.length) == 0;
+    found->are_symbols |= word.length <= strlen("sec") && st_code_shape(word.text, word.length) == 0;
     found->shapes |= shape;
 }
 
@@ -213,7 +214,7 @@ static next_words count_next_words(const st_first_lines *lines, const st_dialect
         found.numbers++;
         if (word.length > 0) add_word(word, at, &found);
         found.have_labels |= found.units > units && st_words_at(lines, at) > 2;
-        found.are_no_counts |= memchr(cell.text, plain.decimal, cell.length) != nullptr;
+        found.have_fractions |= memchr(cell.text, plain.decimal, cell.length) != nullptr;
         found.are_unaligned |= !is_aligned_count(st_line_at(lines, at), cell);
     }
     return found;
@@ -236,8 +237,9 @@ static bool are_units(const next_words *found) {
 static int is_label(const st_delimited_options *options, const st_first_lines *lines, const st_dialect *dialect, const next_words *found) {
     const int64_t words = st_words_at(lines, found->first_line);
     const int64_t ranked = dialect->column < 0 ? words + dialect->column : dialect->column;
-    const bool are_counts = !found->are_no_counts && (!found->are_unaligned || options->delimiter == ST_DELIMITER_BLANKS);
-    const bool may_be_count = ranked == 0 && (!found->have_labels || are_counts);
+    const bool asks_for_labels = options->delimiter == ST_DELIMITER_BLANKS;
+    const bool are_counts = !found->have_fractions && !found->are_symbols && (!found->are_unaligned || asks_for_labels);
+    const bool may_be_count = ranked == 0 && (found->have_labels ? are_counts : !found->have_fractions || asks_for_labels);
     for (int i = may_be_count ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
         if (dialect->columns[i] + (dialect->columns[i] < 0 ? words : 0) == ranked + 1) return 1;
     return 0;
@@ -356,43 +358,50 @@ static void find_units(const st_delimited_options *options, const st_first_lines
     if (before == ST_TAKES_FIELD) *takes = ST_TAKES_UNIT;
 }
 
-/*
- * Moves the ranked *word of line `at`, which is counted from the end, to the first part of its duration: from 50s to the 1min before it.
- * Returns false if a duration before it is a column instead, because it is no part or an option names it.
- */
-static bool move_to_first_part(const st_first_lines *lines, const st_dialect *dialect, int at, st_plain_field *word) {
-    const char *const record = st_line_at(lines, at).text, *const stop = word->text + word->length;
-    if (st_duration_word_before(record, word->text).length == 0) return true;
-    const char *const start = st_minutes_start(record, word->text, stop, dialect->cells.decimal);
-    const int64_t before = dialect->column - 1;
-    if (start == word->text || is_shown(dialect, before) || is_shown(dialect, st_words_at(lines, at) + before)) return false;
-    *word = st_next_word(start, stop);
-    return true;
+/* Whether an option names the word after the ranked one, or for a position from the end, another word of the duration [start, stop). */
+static bool names_a_part(const st_first_lines *lines, const st_dialect *dialect, int at, const char *start, const char *stop) {
+    if (dialect->column >= 0) {
+        const bool is_next_last = dialect->has_header && dialect->column + 2 == dialect->fields; /* then its name means a later word */
+        return !is_next_last && is_shown(dialect, dialect->column + 1);
+    }
+    const char *const record = st_line_at(lines, at).text;
+    const int64_t words = st_words_at(lines, at), first = st_count_words(record, (size_t)(start - record));
+    for (int64_t position = first; position < first + st_count_words(start, (size_t)(stop - start)); position++)
+        if (position != words + dialect->column && (is_shown(dialect, position) || is_shown(dialect, position - words))) return true;
+    return false;
 }
 
 /*
  * Extends ranked words such as 1min over their other parts, on any line, if the column has durations. It does not if a first line shows
- * that another column of them follows: one is no part, or has a name, or all are as short as milliseconds.
+ * that another column of them is adjacent: one is no part, or has a name, or all are as short as milliseconds. If all lines have parts, a
+ * position from the end also means a single word below a header, or with the delimiter "blanks".
  */
-static void find_minutes_parts(const st_first_lines *lines, st_dialect *dialect) {
+static void find_minutes_parts(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *const takes = &dialect->takes[ST_DIALECT_COLUMNS];
+    const char decimal = dialect->cells.decimal;
     int durations = *takes == ST_TAKES_UNIT, followed = 0, subseconds = 0;
     if (*takes != ST_TAKES_FIELD && !(*takes == ST_TAKES_UNIT && dialect->takes_later_parts)) return;
     for (int at = dialect->has_header; at < lines->count; at++) {
         const st_plain_field line = st_line_at(lines, at);
+        const char *const end = line.text + line.length;
         st_plain_field word = st_field_at(dialect, lines, at, dialect->column);
+        if (dialect->column < 0 && !st_first_lines_ranked(dialect, lines, at, &word)) continue; /* which counts words, not fields */
         if (word.length == 0 || !st_is_digit(word.text[0]) || st_last_unit_seconds(word.text, word.text + word.length) == 0) continue;
         durations++;
-        if (dialect->column < 0 && !move_to_first_part(lines, dialect, at, &word)) return;
-        const char *const end = line.text + line.length, *const word_end = word.text + word.length, *stop = word_end;
-        if (st_part_take(word.text, &stop, end, dialect->cells.decimal) == ST_PART_NONE) continue;
+        if (dialect->column < 0 && st_duration_word_before(line.text, word.text).length > 0) {
+            const char *const start = st_minutes_start(line.text, word.text, word.text + word.length, decimal);
+            if (start == word.text) return;
+            word = st_next_word(start, end);
+        }
+        const char *const word_end = word.text + word.length, *stop = word_end;
+        if (st_part_take(word.text, &stop, end, decimal) == ST_PART_NONE) continue;
+        const char *const last = st_minutes_end(word.text, word_end, end, decimal);
         const bool has_name = dialect->has_header && st_words_at(lines, at) <= st_words_at(lines, 0);
-        const bool is_next_last = dialect->has_header && dialect->column + 2 == dialect->fields; /* then its name means a later word */
-        if (has_name || (!is_next_last && is_shown(dialect, dialect->column + 1))) return;
-        if (st_minutes_end(word.text, word_end, end, dialect->cells.decimal) == word_end) return;
+        if (last == word_end || has_name || names_a_part(lines, dialect, at, word.text, last)) return;
         followed++;
         subseconds += is_subsecond(word.text, stop);
     }
+    if (dialect->column < 0 && followed == durations && (dialect->has_header || options->delimiter == ST_DELIMITER_BLANKS)) return;
     dialect->takes_minutes_parts = durations > 0 && (followed == 0 || subseconds < followed);
     if (dialect->takes_minutes_parts) *takes = ST_TAKES_UNIT;
 }
@@ -469,7 +478,7 @@ void st_cell_ends_find(const st_delimited_options *options, const st_first_lines
     }
     limit_timestamps(options, lines, dialect);
     find_units(options, lines, dialect);
-    if (may_be_durations(options->cells)) find_minutes_parts(lines, dialect);
+    if (may_be_durations(options->cells)) find_minutes_parts(options, lines, dialect);
     if (st_cells_are_numbers(options->cells)) note_signs(lines, dialect);
     dialect->fields = fields;
 }

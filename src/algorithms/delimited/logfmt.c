@@ -49,6 +49,7 @@ static const char *read_value(const char *at, const char *end, st_log_value *val
 static void take_unit(st_log_value *value, const char *end, bool reads_sizes) {
     const char *const stop = value->text + value->length;
     if (value->kind != ST_LOG_BARE || *stop != ' ') return;
+    if (end[-1] == '\r') end--;
     if (!st_is_digit(stop[-1])) {
         if (st_is_digit(stop[1])) value->length = (uint32_t)(st_minutes_end(value->text, stop, end, '.') - value->text);
         return;

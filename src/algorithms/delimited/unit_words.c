@@ -128,11 +128,11 @@ static const char *find_unit_end(const st_dialect *dialect, const char *stop, co
 
 st_plain_field st_unit_cell(const st_dialect *dialect, st_plain_field number, const char *record, const char *end) {
     const char *start = number.text, *stop = number.text + number.length;
+    if (dialect->takes_earlier_parts) start = st_parts_start(record, start, end, dialect->cells.decimal);
     if (dialect->takes_minutes_parts && (!st_is_digit(stop[-1]) || dialect->next_unit[0] == '\0')) {
         if (dialect->column < 0) start = st_minutes_start(record, start, stop, dialect->cells.decimal);
         return (st_plain_field){.text = start, .length = (size_t)(st_minutes_end(start, stop, end, dialect->cells.decimal) - start)};
     }
-    if (dialect->takes_earlier_parts) start = st_parts_start(record, start, end, dialect->cells.decimal);
 
     const st_plain_field unit = st_next_word(stop, end);
     const char *const unit_end = unit.text + unit.length;
