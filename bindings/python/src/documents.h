@@ -137,7 +137,7 @@
     "k: how many; where the parts have fewer, the rest is padded as a short group of topk is.\n"                                 \
     "largest, sorted, nan: as in topk, and as the parts were selected with. The defaults are True and 'greatest'. If the parts\n"\
     "    contradict one that is left out, ValueError names it: largest=False for the distances of nearest, and nan='last' for\n" \
-    "    the top-k of a table's column. Plain pairs of one element show no order, so they always need largest.\n\n"              \
+    "    the top-k of a table's column. Plain pairs need not show their order, so give largest with them too.\n\n"               \
     "Returns TopK(values, indices), of the first part's library and dtype: what topk of the whole gives, where each part has\n"  \
     "its k largest elements, or all of them. Raises what topk raises.\n\n"                                                       \
     ">>> import array, spiraltorch\n"                                                                                            \

@@ -437,6 +437,26 @@ def test_merge_refuses_the_smallest_even_if_their_order_does_not_show(k):
         assert st.merge(parts, 1, largest=True, offsets=[0, 3]).indices.reshape(-1).tolist() == [2 + k]
 
 
+@pytest.mark.parametrize("convert", [np.asarray, pd.DataFrame, np.ma.masked_array, lambda x: x.astype("m8[s]")])
+@pytest.mark.parametrize("dim", [0, -2, np.int8(0)])
+@pytest.mark.parametrize("largest", [True, False])
+def test_merge_refuses_the_ranks_of_columns_until_they_are_transposed(convert, dim, largest):
+    x = np.random.default_rng(0).permutation(12).reshape(6, 2)
+    parts = [st.topk(convert(half), 2, dim, largest) for half in (x[:3], x[3:])]
+    for given in (parts, pickle.loads(pickle.dumps(parts))):
+        with pytest.raises(ValueError, match="another axis than the last"):
+            st.merge(given, 2, largest, offsets=[0, 3])
+
+    transposed = [part._replace(values=part.values.T, indices=part.indices.T) for part in parts]
+    assert st.merge(transposed, 2, largest, offsets=[0, 3]).indices.T.tolist() == st.topk(x, 2, 0, largest).indices.tolist()
+
+
+@pytest.mark.parametrize("shape, dim", [((4,), 0), ((1, 4), 1), ((1, 4), -1), ((4, 1), None), ((1, 1, 4), 2)])
+def test_merge_takes_the_last_axis_by_any_name(shape, dim):
+    parts = [st.topk(np.reshape(half, shape), 1, dim) for half in ([1, 5, 2, 3], [4, 0, 7, 6])]
+    assert st.merge(parts, 2, offsets=[0, 4]).indices.ravel().tolist() == [6, 1]
+
+
 def test_merge_takes_single_similarities_medians_and_negated_distances():
     shards = np.array([[[1.0], [2.0]], [[4.0], [3.0]]])
     for select in (lambda rows: st.nearest([1.0], rows, 1, "dot"), lambda rows: st.Index(rows, metric="dot").search([1.0], 1),

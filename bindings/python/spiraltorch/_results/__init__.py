@@ -15,11 +15,11 @@ def pair_type(name: str, fields: str, document: str) -> type:
     replace_fields = members["_replace"]
 
     def replace(self: tuple[object, ...], /, **changes: object) -> object:
-        """Return a copy with some fields replaced. It remembers the order, which other values need not show."""
+        """Return a copy with some fields replaced. It remembers the order, which other values need not show, but not the axis."""
         changed = replace_fields(self, **changes)
         vars(changed).update({mark: True for mark in ("_ascends", "_has_nan_last") if getattr(self, mark)})
         return changed
 
     members.update({method: replace for method in ("_replace", "__replace__") if method in members})
-    members.update(__doc__=document, __module__="spiraltorch", _ascends=False, _has_nan_last=False)
+    members.update(__doc__=document, __module__="spiraltorch", _ascends=False, _has_nan_last=False, _is_along_other_axis=False)
     return type(name, (tuple,), members)

@@ -19,6 +19,21 @@ PyObject *st_py_mark_order(const st_py_state *state, PyObject *result, int is_de
     return result;
 }
 
+PyObject *st_py_mark_axis(const st_py_state *state, PyObject *result, PyObject *dim) {
+    if (result == nullptr || (PyObject *)Py_TYPE(result) != state->topk || dim == nullptr || dim == Py_None) return result;
+    const long axis = PyLong_AsLong(dim);
+    bool is_other = axis < -1;
+    if (axis >= 0) {
+        PyObject *ndim = PyObject_GetAttr(PyTuple_GetItem(result, 0), ST_PY_INTERNED(state, ndim));
+        is_other = ndim != nullptr && PyLong_Check(ndim) && axis < PyLong_AsLong(ndim) - 1;
+        Py_XDECREF(ndim);
+    }
+    PyErr_Clear(); /* an axis or an array that has no number gets no mark */
+
+    if (is_other && PyObject_SetAttr(result, ST_PY_INTERNED(state, _is_along_other_axis), Py_True) < 0) Py_CLEAR(result);
+    return result;
+}
+
 PyObject *st_py_mark_order_of_result(PyObject *module, PyObject *arguments) {
     PyObject *result, *nan;
     int is_descending;

@@ -52,15 +52,18 @@ static const char needs_largest[] = "largest: is required, because a part has th
 static const char shows_no_order[] = "largest: is required, because plain pairs of one element do not show their order; pass "
                                      "largest=False for the smallest, as for nearest and bottomk, or largest=True";
 
+static const char has_other_axis[] = "parts: one was selected along another axis than the last, where merge needs the ranks; for dim=0, "
+                                     "pass part._replace(values=part.values.T, indices=part.indices.T), and transpose the result";
+
 static int refuse(const char *message) {
     PyErr_SetString(PyExc_ValueError, message);
     return -1;
 }
 
-/* Raises ValueError and returns -1 if one of the pairs is marked as ascending. */
-static int refuse_ascending(const st_py_state *state, PyObject *pairs) {
+/* Raises ValueError and returns -1 if one of the pairs has the mark. */
+static int refuse_marked(PyObject *pairs, PyObject *mark, const char *message) {
     for (Py_ssize_t i = 0; i < PyList_Size(pairs); i++)
-        if (st_py_has_order_mark(PyList_GetItem(pairs, i), ST_PY_INTERNED(state, _ascends))) return refuse(needs_largest);
+        if (st_py_has_order_mark(PyList_GetItem(pairs, i), mark)) return refuse(message);
     return 0;
 }
 
@@ -433,7 +436,8 @@ PyObject *st_py_merge(PyObject *module, PyObject *arguments, PyObject *words) {
     made.request.descending = is_largest;
     made.request.order = is_sorted ? ST_SORTED : ST_UNSORTED;
     PyObject *pairs = PySequence_List(given);
-    if (pairs != NULL && made.lacks_largest && refuse_ascending(state, pairs) < 0) Py_CLEAR(pairs);
+    if (pairs != NULL && refuse_marked(pairs, ST_PY_INTERNED(state, _is_along_other_axis), has_other_axis) < 0) Py_CLEAR(pairs);
+    if (pairs != NULL && made.lacks_largest && refuse_marked(pairs, ST_PY_INTERNED(state, _ascends), needs_largest) < 0) Py_CLEAR(pairs);
     const int is_plain = pairs == NULL ? -1 : are_plain_pairs(state, pairs);
     if (is_plain == 1 && read_parts(state, &made, pairs) == 0 && read_offsets(&made, offsets) == 0) result = answer(state, &made);
     PyObject *asked = NULL;

@@ -367,6 +367,7 @@ static PyObject *resolve_and_answer(PyObject *module, question *asked) {
     PyObject *result = has_groups ? answer_groups(module, asked) : answer(module, asked);
     if (result == NULL && use == ST_PY_MIDDLE && lacks_nan) explain_missing_values(state);
     Py_DECREF(asked->x);
+    if (!has_groups) result = st_py_mark_axis(state, result, asked->dim);
     return use == ST_PY_MIDDLE ? result : st_py_mark_order(state, result, asked->kind == ST_TOPK || asked->descending, asked->nan);
 }
 
