@@ -33,8 +33,8 @@ extern "C" {
  *
  * Kernels access whole 4-byte words, even for smaller elements. Drivers allocate in multiples of 256 bytes.
  *
- * Errors: ST_E_DEVICE, ST_E_MEMORY, and ST_E_ARGUMENT for NULL, host memory, another device's memory, memory of a CUDA context that the
- * application created itself, or a range past the end of the allocation. Thread-safe.
+ * Errors: ST_E_DEVICE, ST_E_MEMORY, and ST_E_ARGUMENT for NULL, host memory, another device's memory, memory that the driver says CUDA's
+ * primary context cannot reach, or a range past the end of the allocation. Thread-safe.
  */
 ST_API st_status st_gpu_wrap(st_context *context, const char *device, void *pointer, uint64_t bytes, st_memory **memory);
 

@@ -16,7 +16,7 @@ struct origin {
 
 enum { ON_DEVICE = 2, ALIGNMENT = 256 };
 
-/* Memory of another context is the device's as well, but kernels that touch it end CUDA in this process. Pools belong to no context. */
+/* Memory of another context is the device's as well. The driver says whether our kernels reach it; if not, they would end CUDA. */
 static int ask_cuda(const st_cuda_table *call, uint64_t address, struct origin *origin) {
     int attributes[] = {ST_CUDA_POINTER_MEMORY_TYPE, ST_CUDA_POINTER_ORDINAL, ST_CUDA_POINTER_RANGE_START, ST_CUDA_POINTER_RANGE_SIZE};
     int reach = ST_CUDA_POINTER_ON_DEVICE;
