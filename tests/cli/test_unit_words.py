@@ -428,8 +428,8 @@ def test_a_label_beside_parts_from_the_end(text, column, shown):
     assert run("topk", "-k", 1, "-c", column, "--show", shown, input=text, check=0).out == "0\t0\ta\t2min 5s\n"
 
 
-@pytest.mark.parametrize("text, best", [("1.5 s\n900.5 ms\n", "s"), ("3 s\n900 ms\n", "ms")])
-def test_a_shown_unit_is_a_label_only_after_whole_numbers(text, best):
+@pytest.mark.parametrize("text, best", [("1.5 s\n900.5 ms\n", "s"), ("3 s\n900 ms\n", "ms"), ("0.1 day\n0.5 hour\n", "hour")])
+def test_a_shown_unit_is_no_label_if_it_is_a_symbol_after_fractions(text, best):
     assert run("topk", "-k", 1, "-c", 1, "--show", 2, input=text, check=0).out.split("\t")[2] == best
 
 
@@ -444,7 +444,9 @@ def test_a_named_column_after_a_position_from_the_end():
         ("a 5min 12ms\nb 7min 9ms\n", []),
         ("name total wait\na 5min 12s\nb 7min 9s\n", []),
         ("job every took\nlog rotate 5min 12s\ndb backup 7min 9s\n", []),
-        ("a 5min 12s\nb 7min 9s\n", ["--delimiter", "blanks"]),
+        ("job every took\nlog rotate 5min 12s\ndb backup 7min 9s\nmanual run - 3s\n", []),
+        ("a 5min 12s\nb 7min 9ms\n", []),
+        ("a 5min 12s\nb 7min 9s\nc daily 3s\n", ["--delimiter", "blanks"]),
         ("a 5min 12s\nb 7min 9s\n", ["--show", 2]),
         ("a 5min 12s\nb 7min 9s\n", ["--show", -2]),
     ],

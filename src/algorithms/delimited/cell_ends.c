@@ -239,7 +239,8 @@ static int is_label(const st_delimited_options *options, const st_first_lines *l
     const int64_t ranked = dialect->column < 0 ? words + dialect->column : dialect->column;
     const bool asks_for_labels = options->delimiter == ST_DELIMITER_BLANKS;
     const bool are_counts = !found->have_fractions && !found->are_symbols && (!found->are_unaligned || asks_for_labels);
-    const bool may_be_count = ranked == 0 && (found->have_labels ? are_counts : !found->have_fractions || asks_for_labels);
+    const bool are_measured = found->have_fractions && found->are_symbols && !asks_for_labels;
+    const bool may_be_count = ranked == 0 && (found->have_labels ? are_counts : !are_measured);
     for (int i = may_be_count ? 0 : dialect->show_count; i < dialect->show_count + dialect->by_count; i++)
         if (dialect->columns[i] + (dialect->columns[i] < 0 ? words : 0) == ranked + 1) return 1;
     return 0;
@@ -271,7 +272,9 @@ static bool is_subsecond(const char *start, const char *stop) {
 /* Whether a missing value, such as a dash, stands before the ranked word of line `at`, which is counted from the end. */
 static bool follows_gap(const st_first_lines *lines, const st_dialect *dialect, int at) {
     if (dialect->column >= 0) return false;
-    const st_plain_field word = st_field_at(dialect, lines, at, dialect->column - 1);
+    st_plain_field ranked;
+    if (!st_first_lines_ranked(dialect, lines, at, &ranked)) return false;
+    const st_plain_field word = st_word_before(st_line_at(lines, at).text, ranked.text);
     return word.length > 0 && st_cell_is_missing(word.text, word.length);
 }
 
@@ -373,14 +376,15 @@ static bool names_a_part(const st_first_lines *lines, const st_dialect *dialect,
 
 /*
  * Extends ranked words such as 1min over their other parts, on any line, if the column has durations. It does not if a first line shows
- * that another column of them is adjacent: one is no part, or has a name, or all are as short as milliseconds. If all lines have parts, a
- * position from the end also means a single word below a header, or with the delimiter "blanks".
+ * that another column of them is adjacent: one is no part, or has a name, or all are as short as milliseconds. A position from the end
+ * also means one word after a missing value, with the delimiter "blanks", or if all lines have parts, and a header or milliseconds too.
  */
 static void find_minutes_parts(const st_delimited_options *options, const st_first_lines *lines, st_dialect *dialect) {
     uint8_t *const takes = &dialect->takes[ST_DIALECT_COLUMNS];
     const char decimal = dialect->cells.decimal;
     int durations = *takes == ST_TAKES_UNIT, followed = 0, subseconds = 0;
     if (*takes != ST_TAKES_FIELD && !(*takes == ST_TAKES_UNIT && dialect->takes_later_parts)) return;
+    if (dialect->column < 0 && options->delimiter == ST_DELIMITER_BLANKS) return;
     for (int at = dialect->has_header; at < lines->count; at++) {
         const st_plain_field line = st_line_at(lines, at);
         const char *const end = line.text + line.length;
@@ -388,6 +392,7 @@ static void find_minutes_parts(const st_delimited_options *options, const st_fir
         if (dialect->column < 0 && !st_first_lines_ranked(dialect, lines, at, &word)) continue; /* which counts words, not fields */
         if (word.length == 0 || !st_is_digit(word.text[0]) || st_last_unit_seconds(word.text, word.text + word.length) == 0) continue;
         durations++;
+        if (follows_gap(lines, dialect, at)) return;
         if (dialect->column < 0 && st_duration_word_before(line.text, word.text).length > 0) {
             const char *const start = st_minutes_start(line.text, word.text, word.text + word.length, decimal);
             if (start == word.text) return;
@@ -401,7 +406,7 @@ static void find_minutes_parts(const st_delimited_options *options, const st_fir
         followed++;
         subseconds += is_subsecond(word.text, stop);
     }
-    if (dialect->column < 0 && followed == durations && (dialect->has_header || options->delimiter == ST_DELIMITER_BLANKS)) return;
+    if (dialect->column < 0 && followed == durations && (dialect->has_header || subseconds > 0)) return;
     dialect->takes_minutes_parts = durations > 0 && (followed == 0 || subseconds < followed);
     if (dialect->takes_minutes_parts) *takes = ST_TAKES_UNIT;
 }

@@ -74,8 +74,7 @@ int st_parts_count(const char *at, const char *end) {
     }
 }
 
-/* Returns the word that ends before `at`, without trailing punctuation. */
-static st_plain_field word_before(const char *record, const char *at) {
+st_plain_field st_word_before(const char *record, const char *at) {
     while (at > record && at[-1] == ' ') at--;
     const char *const stop = at;
     while (at > record && !st_is_blank(at[-1])) at--;
@@ -84,7 +83,7 @@ static st_plain_field word_before(const char *record, const char *at) {
 
 const char *st_part_before(const char *record, const char *word) {
     if (word - record > JOINER_BYTES && memcmp(word - JOINER_BYTES, JOINER, JOINER_BYTES) == 0) word -= JOINER_BYTES;
-    const st_plain_field unit = word_before(record, word), number = word_before(record, unit.text);
+    const st_plain_field unit = st_word_before(record, word), number = st_word_before(record, unit.text);
     return number.length > 0 && st_is_digit(number.text[0]) && st_unit_seconds(unit) != 0 ? number.text : nullptr;
 }
 
@@ -99,7 +98,7 @@ const char *st_parts_start(const char *record, const char *number, const char *e
 }
 
 st_plain_field st_duration_word_before(const char *record, const char *word) {
-    const st_plain_field before = word_before(record, word);
+    const st_plain_field before = st_word_before(record, word);
     const bool is_duration =
         before.length > 0 && st_is_digit(before.text[0]) && st_last_unit_seconds(before.text, before.text + before.length) != 0;
     return is_duration ? before : (st_plain_field){};

@@ -32,6 +32,9 @@ const char *st_minutes_end(const char *start, const char *stop, const char *end,
 /* Returns how many numbers with a unit of time begin [at, end), whether they are parts or columns. */
 int st_parts_count(const char *at, const char *end);
 
+/* Returns the word of a record that ends before `at`, without trailing punctuation. */
+st_plain_field st_word_before(const char *record, const char *at);
+
 /* Returns the start of the number that stands with a unit of time before the word at `word`, or nullptr if there is none. */
 const char *st_part_before(const char *record, const char *word);
 

@@ -443,12 +443,21 @@ def test_merge_refuses_the_smallest_even_if_their_order_does_not_show(k):
 def test_merge_refuses_the_ranks_of_columns_until_they_are_transposed(convert, dim, largest):
     x = np.random.default_rng(0).permutation(12).reshape(6, 2)
     parts = [st.topk(convert(half), 2, dim, largest) for half in (x[:3], x[3:])]
-    for given in (parts, pickle.loads(pickle.dumps(parts))):
+    for given in (parts, pickle.loads(pickle.dumps(parts)), [part._replace(indices=part.indices + 1) for part in parts]):
         with pytest.raises(ValueError, match="another axis than the last"):
             st.merge(given, 2, largest, offsets=[0, 3])
 
     transposed = [part._replace(values=part.values.T, indices=part.indices.T) for part in parts]
     assert st.merge(transposed, 2, largest, offsets=[0, 3]).indices.T.tolist() == st.topk(x, 2, 0, largest).indices.tolist()
+
+
+def test_results_of_methods_and_buffers_remember_their_axis_and_order():
+    x = np.arange(6.0).reshape(3, 2)
+    for part in (st.tensor(x).topk(2, 0), st.topk(memoryview(x), 2, 0)):
+        with pytest.raises(ValueError, match="another axis than the last"):
+            st.merge([part, part], 2)
+    with pytest.raises(ValueError, match="largest=False"):
+        st.merge([st.tensor(x).topk(1, largest=False)] * 2, 1)
 
 
 @pytest.mark.parametrize("shape, dim", [((4,), 0), ((1, 4), 1), ((1, 4), -1), ((4, 1), None), ((1, 1, 4), 2)])

@@ -15,9 +15,10 @@ def pair_type(name: str, fields: str, document: str) -> type:
     replace_fields = members["_replace"]
 
     def replace(self: tuple[object, ...], /, **changes: object) -> object:
-        """Return a copy with some fields replaced. It remembers the order, which other values need not show, but not the axis."""
+        """Return a copy with some fields replaced. It remembers the order, and also the axis unless both arrays are new."""
         changed = replace_fields(self, **changes)
-        vars(changed).update({mark: True for mark in ("_ascends", "_has_nan_last") if getattr(self, mark)})
+        marks = ["_ascends", "_has_nan_last"] + ["_is_along_other_axis"] * (len(changes) < len(self))
+        vars(changed).update({mark: True for mark in marks if getattr(self, mark)})
         return changed
 
     members.update({method: replace for method in ("_replace", "__replace__") if method in members})

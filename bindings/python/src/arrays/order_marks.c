@@ -19,15 +19,20 @@ PyObject *st_py_mark_order(const st_py_state *state, PyObject *result, int is_de
     return result;
 }
 
+/* Returns the number of axes of any library's array, or 0 if it does not tell. May set an exception. */
+static long count_axes(const st_py_state *state, PyObject *array) {
+    PyObject *ndim = PyObject_GetAttr(array, ST_PY_INTERNED(state, ndim));
+    if (ndim == nullptr) PyErr_Clear();
+    PyObject *told = ndim != nullptr ? ndim : PyObject_GetAttr(array, ST_PY_INTERNED(state, shape));
+    const long count = told == nullptr ? 0 : PyLong_Check(told) ? PyLong_AsLong(told) : PyTuple_Check(told) ? (long)PyTuple_Size(told) : 0;
+    Py_XDECREF(told);
+    return count;
+}
+
 PyObject *st_py_mark_axis(const st_py_state *state, PyObject *result, PyObject *dim) {
     if (result == nullptr || (PyObject *)Py_TYPE(result) != state->topk || dim == nullptr || dim == Py_None) return result;
     const long axis = PyLong_AsLong(dim);
-    bool is_other = axis < -1;
-    if (axis >= 0) {
-        PyObject *ndim = PyObject_GetAttr(PyTuple_GetItem(result, 0), ST_PY_INTERNED(state, ndim));
-        is_other = ndim != nullptr && PyLong_Check(ndim) && axis < PyLong_AsLong(ndim) - 1;
-        Py_XDECREF(ndim);
-    }
+    const bool is_other = axis < -1 || (axis >= 0 && axis < count_axes(state, PyTuple_GetItem(result, 0)) - 1);
     PyErr_Clear(); /* an axis or an array that has no number gets no mark */
 
     if (is_other && PyObject_SetAttr(result, ST_PY_INTERNED(state, _is_along_other_axis), Py_True) < 0) Py_CLEAR(result);
@@ -35,10 +40,11 @@ PyObject *st_py_mark_axis(const st_py_state *state, PyObject *result, PyObject *
 }
 
 PyObject *st_py_mark_order_of_result(PyObject *module, PyObject *arguments) {
-    PyObject *result, *nan;
+    const st_py_state *state = st_py_state_of(module);
+    PyObject *result, *nan, *dim = nullptr;
     int is_descending;
-    if (!PyArg_ParseTuple(arguments, "OpO:mark_order", &result, &is_descending, &nan)) return NULL;
-    return st_py_mark_order(st_py_state_of(module), Py_NewRef(result), is_descending, nan);
+    if (!PyArg_ParseTuple(arguments, "OpO|O:mark_order", &result, &is_descending, &nan, &dim)) return NULL;
+    return st_py_mark_order(state, st_py_mark_axis(state, Py_NewRef(result), dim), is_descending, nan);
 }
 
 int st_py_has_order_mark(PyObject *pair, PyObject *mark) {

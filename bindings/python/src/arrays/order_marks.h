@@ -11,7 +11,7 @@ PyObject *st_py_mark_order(const st_py_state *state, PyObject *result, int is_de
 /* Likewise marks a result whose ranks do not lie along its last axis. dim is the argument of the selection, and may be NULL. */
 PyObject *st_py_mark_axis(const st_py_state *state, PyObject *result, PyObject *dim);
 
-/* mark_order(result, largest, nan) is st_py_mark_order, for Python. */
+/* mark_order(result, largest, nan, dim=None) is both functions, for Python. */
 PyObject *st_py_mark_order_of_result(PyObject *module, PyObject *arguments);
 
 /* Whether the object has the mark `_ascends`, `_has_nan_last` or `_is_along_other_axis`, given as an interned string. Sets no exception. */

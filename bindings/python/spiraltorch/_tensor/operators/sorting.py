@@ -73,7 +73,8 @@ def topk(x: Tensor, k: int, dim: int = -1, largest: bool = True, sorted: bool = 
     """Return the values and indices of the `k` largest or smallest elements along `dim`. See ``spiraltorch.topk``."""
     # Plain, valid arguments take the direct route. The engine's topk converts all others, or raises the error.
     if type(k) is type(dim) is int and type(largest) is type(sorted) is bool and x._shape and 0 <= k <= x._shape[x._axis(dim)] and sorted:
-        return _ranks(rankable(x), dim, largest, 0, k)
+        found: TopK[Tensor] = _engine.mark_order(_ranks(rankable(x), dim, largest, 0, k), largest, None, dim)
+        return found
     return _engine.topk(x, k, dim, largest, sorted)
 
 
