@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: AGPL-3.0-or-later
 """Parameters, gradients and views keep their identity as in PyTorch. Each program runs on both libraries, and must give the same."""
 import gc
+import sys
 import weakref
 
 import numpy
@@ -295,3 +296,14 @@ def test_asarray_shares_the_version_of_its_argument():
     x.mul_(2)
     with pytest.raises(RuntimeError, match="changed in place"):
         y.backward()
+
+
+def test_a_tensor_keeps_the_extension_and_its_state_alive():
+    """At exit, the collector may otherwise free the state before the last tensor."""
+    engine = st._engine
+    gc.collect()
+    before = sys.getrefcount(engine)
+    tensor = st.tensor([1.0])
+    assert any(each is engine for each in gc.get_referents(tensor))
+    del tensor
+    assert sys.getrefcount(engine) == before
