@@ -40,7 +40,7 @@ st_add_rank_check(asan 300 SIZE ci COST 30)
 st_add_rank_check(asan 1200 FIRST 300 SHARD 600 COST 30)
 st_add_test(asan/chooser_check COMMAND chooser_check --configs 3000 SIZE ci COST 10)
 add_dependencies(ci_tests rank_check chooser_check)
-st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT bench_simd128)
+st_add_pytest_files(asan/cli tests/cli/test_*.py EXCEPT "bench_simd128|odd_names|reader_limits")
 
 # Programs that are not built with the sanitizers must load their runtime first.
 set(runtimes)
@@ -55,6 +55,7 @@ endforeach()
 list(JOIN runtimes ":" runtimes)
 set(preloading ENV "LD_PRELOAD=${runtimes}" ASAN_OPTIONS=${asan_options}:detect_leaks=0 PYTHONMALLOC=malloc)
 st_add_pytest_files(asan/cli tests/cli/test_*.py ONLY bench_simd128 PYTHON system ${preloading})
+st_add_pytest_files(asan/cli tests/cli/test_*.py ONLY "odd_names|reader_limits" ${preloading}) # they import the package
 if(lavapipe)
     # Preloading keeps the driver mapped: once it is unloaded, its own allocations look like leaks.
     find_library(LAVAPIPE_LIBRARY vulkan_lvp)

@@ -120,6 +120,7 @@ def test_the_child_judges_only_the_version_that_the_program_has_loaded() -> None
     ("executable", None, "frozen or embedded"), ("_xoptions", {"spiraltorch_trial": True}, "cannot start"),
     ("executable", "gone/python", "could not start")])
 def test_no_child_starts(monkeypatch: pytest.MonkeyPatch, name: str, value: object, reason: str) -> None:
+    pytest.importorskip("numpy")  # a library is tried only after its import
     monkeypatch.setattr(sys, name, value, raising=False)
     verdict = Verdict("numpy")
     assert verdict.is_ready() and reason in str(verdict.objection_to("median")) and not list(Path().glob("home/*"))
