@@ -301,6 +301,7 @@ def test_asarray_shares_the_version_of_its_argument():
 def test_a_tensor_keeps_the_extension_and_its_state_alive():
     """At exit, the collector may otherwise free the state before the last tensor."""
     engine = st._engine
+    st.tensor([1.0])  # imports the modules of tensors, which refer to it too
     gc.collect()
     before = sys.getrefcount(engine)
     tensor = st.tensor([1.0])
