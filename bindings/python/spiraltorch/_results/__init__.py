@@ -17,7 +17,9 @@ def pair_type(name: str, fields: str, document: str) -> type:
     def replace(self: tuple[object, ...], /, **changes: object) -> object:
         """Return a copy with some fields replaced. It remembers the order, and also the axis unless both arrays are new."""
         changed = replace_fields(self, **changes)
-        marks = ["_ascends", "_has_nan_last"] + ["_is_along_other_axis"] * (len(changes) < len(self))
+        marks = ["_ascends", "_has_nan_last"]
+        if len(changes) < len(self):
+            marks.append("_is_along_other_axis")
         vars(changed).update({mark: True for mark in marks if getattr(self, mark)})
         return changed
 

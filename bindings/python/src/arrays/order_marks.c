@@ -22,10 +22,16 @@ PyObject *st_py_mark_order(const st_py_state *state, PyObject *result, int is_de
 /* Returns the number of axes of any library's array, or 0 if it does not tell. May set an exception. */
 static long count_axes(const st_py_state *state, PyObject *array) {
     PyObject *ndim = PyObject_GetAttr(array, ST_PY_INTERNED(state, ndim));
-    if (ndim == nullptr) PyErr_Clear();
-    PyObject *told = ndim != nullptr ? ndim : PyObject_GetAttr(array, ST_PY_INTERNED(state, shape));
-    const long count = told == nullptr ? 0 : PyLong_Check(told) ? PyLong_AsLong(told) : PyTuple_Check(told) ? (long)PyTuple_Size(told) : 0;
-    Py_XDECREF(told);
+    if (ndim != nullptr) {
+        const long count = PyLong_Check(ndim) ? PyLong_AsLong(ndim) : 0;
+        Py_DECREF(ndim);
+        return count;
+    }
+
+    PyErr_Clear(); /* our own Array has only a shape */
+    PyObject *shape = PyObject_GetAttr(array, ST_PY_INTERNED(state, shape));
+    const long count = shape != nullptr && PyTuple_Check(shape) ? (long)PyTuple_Size(shape) : 0;
+    Py_XDECREF(shape);
     return count;
 }
 
